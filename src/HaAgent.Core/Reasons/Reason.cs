@@ -238,6 +238,7 @@ public enum ReasonId
     TakingOverEarly,
     EarlyTakeoverPolling,
     EarlyTakeoverObserved,
+    EarlyTakeoverLacksStandby,
     AcquiringAsPrimary,
 
     // Write gate (the checks before a server becomes writable)

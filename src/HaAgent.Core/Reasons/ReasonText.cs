@@ -217,6 +217,7 @@ public static class ReasonText
             EarlyTakeoverPolling => "polling the other synchronous standbys before an early takeover",
             TakingOverEarly =>
                 $"early takeover: the host of {facts.Node} does not respond, and no member has answered the challenge",
+            EarlyTakeoverLacksStandby => "not taking over early: strict mode needs a standby, but each replica is unreachable, or is ahead and cannot be rewound",
             EarlyTakeoverObserved =>
                 $"the host of {facts.Node} does not respond, and this node would take over now if haagent.early_takeover were on",
             ReadyToTakeOver => $"ready to take over from {facts.Node}",

@@ -129,6 +129,12 @@ public sealed record Member
     public string? StandbySlot { get; init; }
 
     /// <summary>
+    /// Whether <c>use_pg_rewind</c> is on, and the server meets the requirements of pg_rewind
+    /// (<c>haagent.can_rewind</c>). Published only if <c>haagent.early_takeover</c> is not off.
+    /// </summary>
+    public bool CanRewind { get; init; }
+
+    /// <summary>
     /// Whether the member's <c>haagent.early_takeover</c> is <c>observe</c> (<c>haagent.observes_takeover</c>). A
     /// leader that is cut off does not learn of a change to <c>on</c>, and does not expect to be deposed.
     /// </summary>

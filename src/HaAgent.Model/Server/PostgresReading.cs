@@ -49,6 +49,9 @@ public sealed record PostgresReading(DataDirectory Directory, ServerProcess Proc
     /// <summary>How the running server's files differed from what the agent wrote, at the last comparison.</summary>
     public FileDrift Drift { get; init; }
 
+    /// <summary>Whether pg_rewind was found when <see cref="Drift"/> was last determined.</summary>
+    public bool HasRewindTool { get; init; }
+
     /// <summary>Whether a server runs or may run. A failed reading never shows that the server has stopped.</summary>
     public bool IsRunning => Process is ServerProcess.Running or ServerProcess.Unknown;
 
@@ -287,6 +290,9 @@ public abstract record SqlReading
 
         /// <summary>Whether a role or a database has a <c>synchronous_commit</c> that waits for no standby.</summary>
         public bool HasLocalCommitOverride { get; init; }
+
+        /// <summary>Whether data checksums or <c>wal_log_hints</c> are on, as pg_rewind requires.</summary>
+        public bool HasChecksumsOrWalLogHints { get; init; }
 
         /// <summary>The physical slots in <c>synchronized_standby_slots</c>, for which failover slots wait.</summary>
         public ImmutableArray<string> SynchronizedStandbySlots { get; init; } = [];

@@ -371,7 +371,8 @@ internal sealed class ServerMonitor : IAsyncDisposable
             [var path] when path == _context.Options.PassFile => FileDrift.PasswordFile,
             _ => FileDrift.ServerFiles,
         };
-        _context.Readings.Update(before => before with { Drift = drift });
+        var hasRewindTool = ExecutableLocator.IsExecutable(_context.Configuration.GetToolPath("pg_rewind"));
+        _context.Readings.Update(before => before with { Drift = drift, HasRewindTool = hasRewindTool });
     }
 
     private async Task PollStartupAsync()

@@ -120,7 +120,8 @@ internal static class PostgresQueries
                    > NULLIF(current_setting('wal_receiver_timeout'), '0')::interval) IS TRUE,
                CASE WHEN r.in_recovery THEN (SELECT {SessionName} {FromReplayBlockers} LIMIT 1) END,
                overrides.has_local,
-               current_setting('synchronized_standby_slots', true)
+               current_setting('synchronized_standby_slots', true),
+               current_setting('wal_log_hints') = 'on' OR current_setting('data_checksums') = 'on'
           FROM (SELECT pg_is_in_recovery() AS in_recovery) r
          CROSS JOIN pg_control_checkpoint() c
          CROSS JOIN pg_control_recovery() m

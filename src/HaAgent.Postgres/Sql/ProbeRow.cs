@@ -44,6 +44,7 @@ internal static class ProbeRow
             CheckpointOnCurrentTimeline = !inRecovery && checkpointTimeline == timeline,
             SynchronousCommit = (string)row[ProbeColumn.SynchronousCommit]!,
             HasLocalCommitOverride = row[ProbeColumn.HasLocalCommitOverride] is true,
+            HasChecksumsOrWalLogHints = row[ProbeColumn.HasChecksumsOrWalLogHints] is true,
             SynchronizedStandbySlots =
             [
                 .. $"{row[ProbeColumn.SynchronizedStandbySlots]}".Split(
@@ -203,5 +204,6 @@ internal static class ProbeRow
         public const int ReplayBlocker = 23;
         public const int HasLocalCommitOverride = 24;
         public const int SynchronizedStandbySlots = 25;
+        public const int HasChecksumsOrWalLogHints = 26;
     }
 }

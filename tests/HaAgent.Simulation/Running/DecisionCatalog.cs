@@ -164,7 +164,7 @@ internal static class DecisionCatalog
         .. Kinds<Decision.PollPeers>(EarlyTakeoverPolling),
         .. Kinds<Decision.TakeOverLock>(TakingOverEarly),
         .. Kinds<Decision.Fence>(ReplacedByEarlyTakeover),
-        .. Kinds<Decision.Wait>(EarlyTakeoverObserved, ReplacedByEarlyTakeover),
+        .. Kinds<Decision.Wait>(EarlyTakeoverObserved, EarlyTakeoverLacksStandby, ReplacedByEarlyTakeover),
         .. Kinds<Decision.ReleaseLock>(ReplacedByEarlyTakeover),
         .. Kinds<Decision.AcquireLock>(AcquiringAsPrimary),
         .. Kinds<Decision.ReleaseLock>(

@@ -266,6 +266,7 @@ public sealed class DcsRecordedSampleTests
             HasWriteFault = member.HasWriteFault,
             EarlyTakeover = member.EarlyTakeover,
             StandbySlot = member.StandbySlot,
+            CanRewind = member.CanRewind,
             ObservesTakeover = member.ObservesTakeover,
         };
 }

@@ -48,6 +48,7 @@ internal static class SampleRecords
         HasWriteFault = true,
         EarlyTakeover = Member.EarlyTakeoverReady,
         StandbySlot = "west",
+        CanRewind = true,
         ObservesTakeover = true,
     };
 

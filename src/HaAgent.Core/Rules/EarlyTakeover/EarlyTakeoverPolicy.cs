@@ -4,6 +4,7 @@ using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Rules.Failsafe;
 using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Sync;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
@@ -18,6 +19,9 @@ namespace HaAgent.Core.Rules.EarlyTakeover;
 /// </remarks>
 internal static class EarlyTakeoverPolicy
 {
+    /// <summary>A promotion must first replay all received WAL. This much takes about five seconds.</summary>
+    private static readonly ByteCount MaxReplayLag = ByteCount.FromMebibytes(160);
+
     /// <summary>Returns the value of <see cref="Member.EarlyTakeover"/> for this node.</summary>
     public static string? GetStatus(NodeView view)
     {
@@ -69,6 +73,20 @@ internal static class EarlyTakeoverPolicy
         SyncElection.IsSyncKeyBinding(view)
         && view.Cluster is { Sync: { Quorum: 0 } sync }
         && sync.Voters.Contains(view.Self.Value, StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Returns the members that could become this node's synchronous standby after a takeover.</summary>
+    /// <remarks>
+    /// One is enough, whatever <c>synchronous_node_count</c> is. A leader that was only cut off will have diverged. It
+    /// counts if it can be rewound, but not if it needs a base backup, which can take hours.
+    /// </remarks>
+    public static IEnumerable<Member> GetNextStandbys(NodeView view) =>
+        from member in view.Cluster?.Members ?? []
+        where member.Name != view.Self && SyncCandidates.MayBeSynchronous(member)
+        where member is { HasWriteFault: false, Tags.NoStream: false, ApiUrl: not null }
+        where member.Tags.ReplicateFrom.IsNone || member.Tags.ReplicateFrom == view.Self
+        where view.Settings.Sync.AllowsSite(view.Site, member.Site)
+        where member.Name == view.LeaderName() ? member.CanRewind : member.IsStreaming
+        select member;
 
     /// <summary>Returns the members to probe: the leader, or on the leader, its synchronous standbys.</summary>
     public static ImmutableArray<Member> GetProbedMembers(NodeView view)
@@ -213,23 +231,23 @@ internal static class EarlyTakeoverPolicy
             .Min(StringComparer.Ordinal);
     }
 
-    private static string? FindStandbyObstacle(NodeView view)
-    {
-        if (FailsafePolicy.CheckRestrictions(view) is not null)
+    /// <remarks>The texts have no LSNs, which would cause a write of the member key in every cycle.</remarks>
+    private static string? FindStandbyObstacle(NodeView view) =>
+        view switch
         {
-            return $"{view.Self} is bound by failsafe mode";
-        }
+            _ when FailsafePolicy.CheckRestrictions(view) is not null => $"{view.Self} is bound by failsafe mode",
+            _ when !view.IsReplica() || view.State.WriteHealth.HasFault => $"the server of {view.Self} is not a healthy standby",
+            _ when !IsEligible(view) => $"{view.Self} is not eligible for an automatic failover",
 
-        if (!view.IsReplica() || view.State.WriteHealth.HasFault)
-        {
-            return $"the server of {view.Self} is not a healthy standby";
-        }
+            // The old primary might be back in seconds, so its successor must be able to accept writes at once.
+            { Guard.MissingSince: not null } => $"the lease guard of {view.Self} is not running",
+            { Settings.Commands.PrePromote.IsEmpty: false } => $"{view.Self} has a pre_promote script, which could refuse the promotion",
+            _ when view.Sql() is { } sql && sql.Position.AheadOf(sql.Replayed) > MaxReplayLag => $"{view.Self} has too much WAL left to replay",
+            { Settings.Sync.IsStrict: true } when !GetNextStandbys(view).Any() =>
+                $"{view.Self} would have no standby in strict mode, which needs another eligible replica or pg_rewind on {view.LeaderName()}",
+            _ => null,
+        };
 
-        var objection = Disqualification.Find(view)
-            ?? Eligibility.CheckData(view)
-            ?? Eligibility.CheckAutomaticFailover(view);
-
-        // The text of the objection has LSNs, and would cause a write of the member key in every cycle.
-        return objection is null ? null : $"{view.Self} is not eligible for an automatic failover";
-    }
+    private static bool IsEligible(NodeView view) =>
+        (Disqualification.Find(view) ?? Eligibility.CheckData(view) ?? Eligibility.CheckAutomaticFailover(view)) is null;
 }

@@ -1,8 +1,10 @@
+using System.Collections.Immutable;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Election;
 using HaAgent.Core.State.EarlyTakeover;
+using HaAgent.Core.State.Election;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using static HaAgent.Core.Decisions.Decision;
@@ -51,6 +53,7 @@ internal static class EarlyTakeoverRules
         }
 
         return YieldToOtherStandby(view, suspicion)
+            ?? WaitForNextStandby(view, suspicion)
             ?? new TakeOverLock(cluster, new Reason(ReasonId.TakingOverEarly, facts));
     }
 
@@ -69,13 +72,35 @@ internal static class EarlyTakeoverRules
     private static Decision? YieldToOtherStandby(NodeView view, HostSuspicion suspicion)
     {
         var others = Candidates.GetElectable(view).RemoveAll(peer => peer.Name == view.LeaderName());
-        if (Candidates.AreFresh(view, others, since: suspicion.First.EndedAt))
+        return others.IsEmpty ? null : PollIfStale(view, others, suspicion) ?? ElectionRules.YieldToBetterCandidate(view);
+    }
+
+    /// <summary>In strict mode, commits would block if each replica were down, or had diverged permanently.</summary>
+    private static Decision? WaitForNextStandby(NodeView view, HostSuspicion suspicion)
+    {
+        var standbys = EarlyTakeoverPolicy.GetNextStandbys(view).ToList();
+        if (!view.Settings.Sync.IsStrict || standbys.Any(member => member.Name == view.LeaderName()))
         {
-            return others.IsEmpty ? null : ElectionRules.YieldToBetterCandidate(view);
+            return null;
+        }
+
+        return PollIfStale(view, [.. standbys.Select(member => new PeerAddress(member.Name, member.ApiUrl!))], suspicion)
+            ?? (standbys.Any(CanFollow) ? null : new Wait(ReasonId.EarlyTakeoverLacksStandby));
+
+        bool CanFollow(Member member) =>
+            Candidates.GetReading(view, member.Name)?.Response is PeerResponse.Answered { Position.IsKnown: true } peer
+            && (member.CanRewind || peer.Position <= view.Position());
+    }
+
+    private static Decision? PollIfStale(NodeView view, ImmutableArray<PeerAddress> peers, HostSuspicion suspicion)
+    {
+        if (Candidates.AreFresh(view, peers, since: suspicion.First.EndedAt))
+        {
+            return null;
         }
 
         return view.State.Peers.PollingSince is null
-            ? new PollPeers(others, PollTimeout, ReasonId.EarlyTakeoverPolling)
+            ? new PollPeers(peers, PollTimeout, ReasonId.EarlyTakeoverPolling)
             : new Wait(ReasonId.WaitingForPeers);
     }
 }

@@ -76,6 +76,15 @@ internal static class EarlyTakeoverExamples
         KeepsFollowing("the leader has not consented", After(Failed, status: "there is a logical slot")),
         KeepsFollowing("this standby is asynchronous", After(Failed).WithSyncStandbys(0, "c")),
         KeepsFollowing("commits wait for a quorum", After(Failed).WithSyncStandbys(1, "b", "c")),
+        KeepsFollowing("a pre_promote script could refuse", After(Failed).WithPrePromoteScript()),
+        KeepsFollowing("the lease guard is missing", After(Failed).WithGuard(g => g with { MissingSince = Given.Now })),
+        KeepsFollowing("replay is far behind", ChangeSql(After(Failed), sql => sql with { Received = new(1UL << 32) })),
+        KeepsFollowing("strict mode has no replica that streams", Strict(c => c with { ReplicationState = default })),
+        KeepsFollowing("strict mode cannot use the replica", Strict(c => c with { Tags = c.Tags with { NoSync = true } })),
+        Expect<Decision.TakeOverLock>(ReasonId.TakingOverEarly, "Strict mode can use the old primary after a rewind", Change(Strict(c => c with { ReplicationState = default }), "a", a => a with { CanRewind = true })),
+        Expect<Decision.TakeOverLock>(ReasonId.TakingOverEarly, "Strict mode can use a replica that is not ahead", Strict(c => c).WithPeer("c", Given.DefaultLsn.Value)),
+        Expect<Decision.Wait>(ReasonId.EarlyTakeoverLacksStandby, "The only replica for strict mode would diverge, and cannot be rewound", Strict(c => c).WithPeer("c", Given.DefaultLsn.Value + 1)),
+        Expect<Decision.Wait>(ReasonId.EarlyTakeoverLacksStandby, "The only replica for strict mode is cut off too", Strict(c => c).WithUnreachablePeer("c")),
         KeepsFollowing("the cluster is paused", After(Failed).Paused()),
         KeepsFollowing("a failsafe promise is active", After(Failed).WithFailsafePromise(TimeSpan.FromSeconds(9))),
         KeepsFollowing("this standby has nofailover", After(Failed).WithTags(tags => tags.WithNoFailover())),
@@ -119,6 +128,10 @@ internal static class EarlyTakeoverExamples
 
     private static Given ChangeSql(Given given, Func<SqlReading.Answered, SqlReading.Answered> change) =>
         given.With(view => view with { Postgres = view.Postgres with { Sql = change((SqlReading.Answered)view.Postgres.Sql) } });
+
+    private static Given Strict(Func<Member, Member> changeReplica) =>
+        Change(After(Failed), "c", c => changeReplica(c with { ReplicationState = ReplicationState.Streaming }))
+            .WithSettings(s => s with { Sync = s.Sync with { IsStrict = true } });
 
     private static Given Deposed(Given given, uint timeline = 1, string systemId = Given.SystemId) =>
         given
