@@ -55,6 +55,7 @@ internal static class ClusterStateParser
             VoluntaryFailoverVersion = Find(DcsKeys.VoluntaryFailover)?.Version ?? DcsVersion.Absent,
             ChallengeVersion = Find(DcsKeys.Challenge)?.Version ?? DcsVersion.Absent,
             Deposed = DeposedRecord.Read(Find(DcsKeys.Deposed), last.Deposed, problems),
+            DeposedVersion = Find(DcsKeys.Deposed)?.Version ?? DcsVersion.Absent,
             PoolerPause = PoolerPauseRecord.Read(Find(DcsKeys.PoolerPause), problems),
             PoolerPauseVersion = Find(DcsKeys.PoolerPause)?.Version ?? DcsVersion.Absent,
             Operations = ReadOperations(Find, last.Operations, problems),

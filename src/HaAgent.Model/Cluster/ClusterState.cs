@@ -76,6 +76,9 @@ public sealed record ClusterState
     /// <summary>The primaries in <c>/haagent/deposed</c>, oldest first.</summary>
     public ImmutableArray<DeposedPrimary> Deposed { get; init; } = [];
 
+    /// <summary>The version of <c>/haagent/deposed</c>, even if its value is invalid.</summary>
+    public DcsVersion DeposedVersion { get; init; }
+
     /// <summary>The connection poolers that a leader has paused; null if the key is absent or unreadable.</summary>
     public PoolerPause? PoolerPause { get; init; }
 

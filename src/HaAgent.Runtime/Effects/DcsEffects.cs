@@ -131,7 +131,7 @@ internal sealed class DcsEffects(
             // A cluster that is bootstrapped from a backup can repeat the identifier and the timelines of the old one.
             if (view is { State.Procedure: Bootstrap, Cluster.Deposed.IsEmpty: false })
             {
-                var outcome = await DeleteAsync(view, DcsRecord.Deposed, expected: null);
+                var outcome = await DeleteAsync(view, DcsRecord.Deposed, view.Cluster.DeposedVersion);
                 if (outcome != WriteOutcome.Written)
                 {
                     return outcome;

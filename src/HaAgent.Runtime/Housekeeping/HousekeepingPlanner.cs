@@ -24,7 +24,7 @@ internal static class HousekeepingPlanner
         ("the check of the status record", (view, _) => StatusRecordTask.GetIfDue(view)),
         ("the check of the failsafe record", FailsafeRecordTask.GetIfDue),
         ("the check of the history record", (view, _) => HistoryTask.GetIfDue(view)),
-        ("the check of the record of recreated slots", (view, _) => GetRecreatedSlotsRepairIfDue(view)),
+        ("the check for unreadable records", (view, _) => GetRecordRepairIfDue(view)),
         ("the check of the last voluntary failover", (view, _) => GetVoluntaryFailoverDeletionIfDue(view)),
         ("the check of the PostgreSQL configuration", (view, _) => ConfigurationTask.GetIfDue(view)),
         ("the check for a restarted leader", (view, _) => GetWakeRecoveryIfDue(view)),
@@ -97,10 +97,14 @@ internal static class HousekeepingPlanner
     private static HousekeepingTask.ChangeSlots? GetSlotChangesIfDue(NodeView view) =>
         SlotPlanner.GetDueChanges(view) is { IsEmpty: false } changes ? new(changes) : null;
 
-    private static HousekeepingTask.RepairRecreatedSlotsRecord? GetRecreatedSlotsRepairIfDue(NodeView view) =>
-        view.HoldsLock() && view.Cluster is { } cluster && cluster.IsUnreadable(DcsRecord.RecreatedSlots)
-            ? new(RecreatedSlotsRecord.Write(cluster.RecreatedSlots.Slots), cluster.RecreatedSlots.Version)
-            : null;
+    private static HousekeepingTask.RepairRecord? GetRecordRepairIfDue(NodeView view) =>
+        view.Cluster switch
+        {
+            _ when !view.HoldsLock() => null,
+            { } cluster when cluster.IsUnreadable(DcsRecord.RecreatedSlots) => new(DcsRecord.RecreatedSlots, RecreatedSlotsRecord.Write(cluster.RecreatedSlots.Slots), cluster.RecreatedSlots.Version),
+            { } cluster when cluster.IsUnreadable(DcsRecord.Deposed) => new(DcsRecord.Deposed, DeposedRecord.Write(cluster.Deposed), cluster.DeposedVersion),
+            _ => null,
+        };
 
     private static HousekeepingTask.Checkpoint? GetCheckpointIfDue(NodeView view) =>
         view.State.Housekeeping.Checkpoint == CheckpointState.Due && view.Sql() is { InRecovery: false }

@@ -157,8 +157,8 @@ internal sealed class HousekeepingRunner(
             case HousekeepingTask.WriteHistory history:
                 await WriteHistoryAsync(view, history, deadline, cancellationToken);
                 break;
-            case HousekeepingTask.RepairRecreatedSlotsRecord repair:
-                await RepairRecreatedSlotsRecordAsync(repair, deadline, cancellationToken);
+            case HousekeepingTask.RepairRecord repair:
+                await RepairRecordAsync(repair, deadline, cancellationToken);
                 break;
             case HousekeepingTask.DeleteVoluntaryFailover delete:
                 await DeleteVoluntaryFailoverAsync(delete, deadline, cancellationToken);
@@ -246,14 +246,14 @@ internal sealed class HousekeepingRunner(
         );
     }
 
-    private async Task RepairRecreatedSlotsRecordAsync(
-        HousekeepingTask.RepairRecreatedSlotsRecord task,
+    private async Task RepairRecordAsync(
+        HousekeepingTask.RepairRecord task,
         Instant deadline,
         CancellationToken cancellationToken
     ) =>
         HandleResult(
             task,
-            await dcs.WriteAsync(DcsRecord.RecreatedSlots, task.Json, task.ExpectedVersion, deadline, cancellationToken)
+            await dcs.WriteAsync(task.Record, task.Json, task.ExpectedVersion, deadline, cancellationToken)
         );
 
     private async Task RenewSessionAsync(

@@ -32,9 +32,9 @@ internal abstract record HousekeepingTask(string Name)
     public sealed record WriteHistory(Timeline Timeline, ImmutableArray<HistoryLine> Stored)
         : HousekeepingTask("history record");
 
-    /// <summary>Overwrites the unreadable DCS record of recreated slots with its last readable content.</summary>
-    public sealed record RepairRecreatedSlotsRecord(string Json, DcsVersion ExpectedVersion)
-        : HousekeepingTask("record of recreated slots");
+    /// <summary>Overwrites an unreadable DCS record with its last readable content.</summary>
+    public sealed record RepairRecord(DcsRecord Record, string Json, DcsVersion ExpectedVersion)
+        : HousekeepingTask("repair of an unreadable record");
 
     /// <summary>Deletes the record of a voluntary failover after the minimum interval has passed.</summary>
     public sealed record DeleteVoluntaryFailover(DcsVersion ExpectedVersion)

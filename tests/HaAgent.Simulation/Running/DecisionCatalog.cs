@@ -228,6 +228,7 @@ internal static class DecisionCatalog
         .. Kinds<Decision.ClearFailoverRequest>(RequestWouldLoseSlots),
         .. Kinds<Decision.SetSwitchoverCandidate>(RequestCandidateChosen, RequestCandidateChosenInSite),
         .. Kinds<Decision.Wait>(PeerIsInPreferredSite, PeerHasMoreSlots, PeerHasLessToReplay),
+        .. Kinds<Decision.Fence>(CommitsDoNotWait),
         .. Kinds<Decision.Fence>(WatchdogUnusable, FailsafePromiseActive, NotListedInFailsafe),
         .. Kinds<Decision.ReleaseLock>(
             UnsupportedSettings,

@@ -276,8 +276,8 @@ internal sealed class NodeWithRecords
             case HousekeepingTask.WriteFailsafe failsafe:
                 Write("failsafe", failsafe.Json);
                 break;
-            case HousekeepingTask.RepairRecreatedSlotsRecord repair:
-                Write("haagent/recreated_slots", repair.Json);
+            case HousekeepingTask.RepairRecord repair:
+                Write(DcsKeys.GetName(repair.Record), repair.Json);
                 break;
             case HousekeepingTask.WriteHistory history:
                 var dcs = new RestFakeDcs { Cluster = Cluster };
