@@ -191,7 +191,10 @@ internal static class HostileInput
             "haagent/timelines",
             Object(("highest", Timeline), ("current", Timeline), ("parent", Timeline), ("from", Lsn), ("leader", Name))
         ),
-        WithKey("haagent/deposed", Object(("primaries", List(Object(("member", Name), ("timeline", Timeline), ("successor", Name)))))),
+        WithKey(
+            "haagent/deposed",
+            Object(("primaries", List(Object(("member", Name), ("timeline", Timeline), ("successor", Name)))))
+        ),
         WithKey("haagent/recreated_slots", Object(("reports", Object(("member", Name), ("at", Date.Select(Quote))))))
     );
 

@@ -400,7 +400,11 @@ public sealed partial record NodeState
         {
             { } sql when view.Settings.Sync.IsOn => this with
             {
-                Replication = UpdateDistrustedStandbys(Replication.WithProbe(sql, view.Cluster?.DeposedLeader ?? default), view, sql),
+                Replication = UpdateDistrustedStandbys(
+                    Replication.WithProbe(sql, view.Cluster?.DeposedLeader ?? default),
+                    view,
+                    sql
+                ),
             },
             null when view.IsRunning() => this,
             _ => this with { Replication = Replication.Reset() },

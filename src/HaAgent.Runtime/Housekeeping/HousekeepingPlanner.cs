@@ -101,8 +101,16 @@ internal static class HousekeepingPlanner
         view.Cluster switch
         {
             _ when !view.HoldsLock() => null,
-            { } cluster when cluster.IsUnreadable(DcsRecord.RecreatedSlots) => new(DcsRecord.RecreatedSlots, RecreatedSlotsRecord.Write(cluster.RecreatedSlots.Slots), cluster.RecreatedSlots.Version),
-            { } cluster when cluster.IsUnreadable(DcsRecord.Deposed) => new(DcsRecord.Deposed, DeposedRecord.Write(cluster.Deposed), cluster.DeposedVersion),
+            { } cluster when cluster.IsUnreadable(DcsRecord.RecreatedSlots) => new(
+                DcsRecord.RecreatedSlots,
+                RecreatedSlotsRecord.Write(cluster.RecreatedSlots.Slots),
+                cluster.RecreatedSlots.Version
+            ),
+            { } cluster when cluster.IsUnreadable(DcsRecord.Deposed) => new(
+                DcsRecord.Deposed,
+                DeposedRecord.Write(cluster.Deposed),
+                cluster.DeposedVersion
+            ),
             _ => null,
         };
 

@@ -122,6 +122,7 @@ public class RunningServerConfigurationTests
     {
         var applied = GetDueTask(Given.Replica())!.Applied;
         var replica = Given.Replica().WithState(s => s.With(new() { AppliedConfiguration = applied }));
+        replica.With(before => before with { State = StateAfter.Readings(before) });
         NodeView view = isPaused ? replica.Paused() : replica.WithDcsUnavailable();
         var directory = view.Directory()! with { State = state, HasStandbySignal = false };
         view = view with { Postgres = view.Postgres with { Drift = drift, Directory = directory } };

@@ -20,7 +20,8 @@ public class DeposedPrimaryTests : TakeoverTestBase
 
         // The configuration is due when the first request to the DCS has failed.
         await Eventually.HoldsAsync("the agent waits for the DCS", Timeout, async () =>
-            await leader.Rest.CheckHealthAsync("/liveness") == 200 && await leader.GetDecisionReasonAsync() == "DcsUnavailable"
+            await leader.Rest.CheckHealthAsync("/liveness") == 200
+            && await leader.GetDecisionReasonAsync() == "DcsUnavailable"
         );
         await Eventually.HoldsAsync("the agent sends its next request", Timeout, async () =>
             await leader.GetDecisionReasonAsync() != "DcsUnavailable"

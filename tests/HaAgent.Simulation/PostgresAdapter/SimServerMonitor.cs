@@ -195,7 +195,14 @@ internal sealed class SimServerMonitor
         var directory = ReadDirectory();
         _instanceInPidFile = _context.Server.Instance is { Postmaster.IsDead: false } instance ? instance : null;
         _context.AdoptRunningServer();
-        _cache.Publish(_cache.Latest with { Directory = directory, Drift = FindDrift(directory), HasRewindTool = true });
+        _cache.Publish(
+            _cache.Latest with
+            {
+                Directory = directory,
+                Drift = FindDrift(directory),
+                HasRewindTool = true,
+            }
+        );
     }
 
     private FileDrift FindDrift(DataDirectory directory) =>

@@ -136,7 +136,12 @@ public sealed class DcsRecordedSampleTests
 
     [Fact]
     public void KeepsDeposed() =>
-        AssertKey("haagent/deposed", new DeposedPrimary(First, new(4), Generation.SystemIdentifier, Second), primary => DeposedRecord.Write([primary]), cluster => cluster.Deposed[0]);
+        AssertKey(
+            "haagent/deposed",
+            new DeposedPrimary(First, new(4), Generation.SystemIdentifier, Second),
+            primary => DeposedRecord.Write([primary]),
+            cluster => cluster.Deposed[0]
+        );
 
     [Fact]
     public void KeepsPoolerPause() =>

@@ -85,7 +85,9 @@ internal static class EarlyTakeoverPolicy
         where member is { HasWriteFault: false, Tags.NoStream: false, ApiUrl: not null }
         where member.Tags.ReplicateFrom.IsNone || member.Tags.ReplicateFrom == view.Self
         where view.Settings.Sync.AllowsSite(view.Site, member.Site)
-        where member.Name == view.LeaderName() ? member.CanRewind : member.IsStreaming
+        // A healthy replica also stops streaming when the leader's host is lost.
+        let keepsUp = member.IsStreaming || !Eligibility.ExceedsLagLimit(view, member.Name, member.Position)
+        where member.Name == view.LeaderName() ? member.CanRewind : keepsUp
         select member;
 
     /// <summary>Returns the members to probe: the leader, or on the leader, its synchronous standbys.</summary>
@@ -116,7 +118,9 @@ internal static class EarlyTakeoverPolicy
         var mayHaveConsented = view.State.Data.Record is { SystemIdentifier.Length: > 0 } record
             ? record.AllowsTakeover
             : view.Settings.EarlyTakeover == EarlyTakeoverMode.On;
-        var isCutOff = view.IsDcsUnavailable() || view.State is { Suspicion.RoundsWithoutDcs: > 0 } or { Leadership.IsRenewalUnconfirmed: true };
+        var isCutOff =
+            view.IsDcsUnavailable()
+            || view.State is { Suspicion.RoundsWithoutDcs: > 0 } or { Leadership.IsRenewalUnconfirmed: true };
         return mayHaveConsented && isCutOff && view.State.Leadership.Authority is not WriteAuthority.FailsafePromises;
     }
 
@@ -140,7 +144,8 @@ internal static class EarlyTakeoverPolicy
     {
         // After a promotion, the control file shows the previous timeline until the first checkpoint.
         var record = view.State.Data.Record;
-        var timeline = view.Sql()?.Timeline ?? Timeline.Max(view.GetDirectoryTimeline(), record.HighestPosition.Timeline);
+        var timeline = view.Sql()?.Timeline
+            ?? Timeline.Max(view.GetDirectoryTimeline(), record.HighestPosition.Timeline);
         var systemId = view.Directory()?.SystemIdentifier ?? record.SystemIdentifier;
         return view.State.Dcs.Last?.FindDeposed(systemId, timeline) is { } deposed && deposed.Member == view.Self
             ? new Reason(ReasonId.ReplacedByEarlyTakeover, new Facts { Node = deposed.Successor })
@@ -236,18 +241,22 @@ internal static class EarlyTakeoverPolicy
         view switch
         {
             _ when FailsafePolicy.CheckRestrictions(view) is not null => $"{view.Self} is bound by failsafe mode",
-            _ when !view.IsReplica() || view.State.WriteHealth.HasFault => $"the server of {view.Self} is not a healthy standby",
+            _ when !view.IsReplica() || view.State.WriteHealth.HasFault =>
+                $"the server of {view.Self} is not a healthy standby",
             _ when !IsEligible(view) => $"{view.Self} is not eligible for an automatic failover",
 
             // The old primary might be back in seconds, so its successor must be able to accept writes at once.
             { Guard.MissingSince: not null } => $"the lease guard of {view.Self} is not running",
-            { Settings.Commands.PrePromote.IsEmpty: false } => $"{view.Self} has a pre_promote script, which could refuse the promotion",
-            _ when view.Sql() is { } sql && sql.Position.AheadOf(sql.Replayed) > MaxReplayLag => $"{view.Self} has too much WAL left to replay",
+            { Settings.Commands.PrePromote.IsEmpty: false } =>
+                $"{view.Self} has a pre_promote script, which could refuse the promotion",
+            _ when view.Sql() is { } sql && sql.Position.AheadOf(sql.Replayed) > MaxReplayLag =>
+                $"{view.Self} has too much WAL left to replay",
             { Settings.Sync.IsStrict: true } when !GetNextStandbys(view).Any() =>
                 $"{view.Self} would have no standby in strict mode, which needs another eligible replica or pg_rewind on {view.LeaderName()}",
             _ => null,
         };
 
     private static bool IsEligible(NodeView view) =>
-        (Disqualification.Find(view) ?? Eligibility.CheckData(view) ?? Eligibility.CheckAutomaticFailover(view)) is null;
+        (Disqualification.Find(view) ?? Eligibility.CheckData(view) ?? Eligibility.CheckAutomaticFailover(view))
+            is null;
 }

@@ -72,7 +72,9 @@ internal static class EarlyTakeoverRules
     private static Decision? YieldToOtherStandby(NodeView view, HostSuspicion suspicion)
     {
         var others = Candidates.GetElectable(view).RemoveAll(peer => peer.Name == view.LeaderName());
-        return others.IsEmpty ? null : PollIfStale(view, others, suspicion) ?? ElectionRules.YieldToBetterCandidate(view);
+        return others.IsEmpty
+            ? null
+            : PollIfStale(view, others, suspicion) ?? ElectionRules.YieldToBetterCandidate(view);
     }
 
     /// <summary>In strict mode, commits would block if each replica were down, or had diverged permanently.</summary>
@@ -84,8 +86,11 @@ internal static class EarlyTakeoverRules
             return null;
         }
 
-        return PollIfStale(view, [.. standbys.Select(member => new PeerAddress(member.Name, member.ApiUrl!))], suspicion)
-            ?? (standbys.Any(CanFollow) ? null : new Wait(ReasonId.EarlyTakeoverLacksStandby));
+        return PollIfStale(
+            view,
+            [.. standbys.Select(member => new PeerAddress(member.Name, member.ApiUrl!))],
+            suspicion
+        ) ?? (standbys.Any(CanFollow) ? null : new Wait(ReasonId.EarlyTakeoverLacksStandby));
 
         bool CanFollow(Member member) =>
             Candidates.GetReading(view, member.Name)?.Response is PeerResponse.Answered { Position.IsKnown: true } peer

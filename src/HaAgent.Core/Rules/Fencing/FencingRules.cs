@@ -44,7 +44,11 @@ internal static class FencingRules
         ),
         Rule.Automatic("F30", "Fence the primary if another member holds the leader lock.", FenceIfAnotherMemberLeads),
         new("F36", "Fence a primary that an early takeover has deposed, even during a pause.", FenceIfDeposed),
-        new("F38", "Fence a primary that may have been deposed if its commits no longer wait for the standbys.", FenceIfCommitsDoNotWait),
+        new(
+            "F38",
+            "Fence a primary that may have been deposed if its commits no longer wait for the standbys.",
+            FenceIfCommitsDoNotWait
+        ),
         Rule.Automatic("F40", "Fence the primary if its leader key has disappeared.", FenceIfLeaderKeyGone),
         Rule.Automatic(
             "F45",
@@ -123,7 +127,9 @@ internal static class FencingRules
     {
         // A deposed member may win a later election, because its promotion starts a new timeline.
         var continuesTimeline = IsSubjectToFencing(view) && !view.IsReplica() && !view.State.Server.IsPromotionIssued;
-        return continuesTimeline && EarlyTakeoverPolicy.CheckDeposed(view) is { } reason ? new Fence(view.At, reason) : null;
+        return continuesTimeline && EarlyTakeoverPolicy.CheckDeposed(view) is { } reason
+            ? new Fence(view.At, reason)
+            : null;
     }
 
     private static Decision? FenceIfCommitsDoNotWait(NodeView view)

@@ -210,7 +210,8 @@ internal static class WriteGate
     /// if another member has been promoted in the meantime, or has taken over and is about to be promoted.
     /// </summary>
     private static Reason? CheckTimeline(NodeView view) =>
-        EarlyTakeoverPolicy.CheckDeposed(view) ?? Eligibility.CheckTimeline(
+        EarlyTakeoverPolicy.CheckDeposed(view)
+        ?? Eligibility.CheckTimeline(
             view.GetDirectoryTimeline(),
             Timeline.Max(Eligibility.GetNewestTimeline(view), view.Cluster?.ClusterTimeline ?? default)
         );

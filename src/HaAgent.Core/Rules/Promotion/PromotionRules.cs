@@ -239,7 +239,9 @@ internal static class PromotionRules
 
         // During a pause, an operator must have named this node. The exception is a promotion that has already begun:
         // abandoning it would leave the cluster without a primary.
-        var hasBegun = view.State.Promotion is { Step: PromotionStep.Approved } or { ReplayTarget.IsKnown: true } || view.State.Leadership.Origin == LockOrigin.EarlyTakeover;
+        var hasBegun =
+            view.State.Promotion is { Step: PromotionStep.Approved } or { ReplayTarget.IsKnown: true }
+            || view.State.Leadership.Origin == LockOrigin.EarlyTakeover;
         var mayContinue = hasBegun && !IsAnotherMemberPrimary(view);
         return Disqualification.Find(view) is null && (view.IsRequestedCandidate() || mayContinue);
     }

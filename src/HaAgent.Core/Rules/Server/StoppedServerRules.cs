@@ -88,7 +88,8 @@ internal static class StoppedServerRules
         return new ReleaseLock(Lsn.Unknown, view.Settings.LoopWait, ReasonId.PauseReleaseNotRunning);
     }
 
-    private static Decision? WaitIfPaused(NodeView view) => view.IsPaused() ? new Wait(EarlyTakeoverPolicy.CheckDeposed(view) ?? ReasonId.PauseNotRunning) : null;
+    private static Decision? WaitIfPaused(NodeView view) =>
+        view.IsPaused() ? new Wait(EarlyTakeoverPolicy.CheckDeposed(view) ?? ReasonId.PauseNotRunning) : null;
 
     private static Decision? ReleaseAfterFailedStart(NodeView view)
     {

@@ -1,9 +1,9 @@
 using System.Text;
-using HaAgent.Model.Cluster.Records;
 using Etcdserverpb;
 using Google.Protobuf;
 using HaAgent.Dcs.Records;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Values;
 using Mvccpb;
 
@@ -75,7 +75,12 @@ internal static class EtcdRequests
                 IsUnchanged(keys.GetPath(DcsRecord.Config), basis.ConfigVersion),
                 IsUnchanged(keys.GetPath(DcsRecord.Challenge), basis.ChallengeVersion),
             ],
-            [DeleteOp(holderPath), PutOp(keys.GetPath(DcsRecord.Deposed), DeposedRecord.WriteTakeover(basis, self), lease: 0), PutOp(keys.LeaderPath, self.Value, lease), ReadOp(keys.LeaderPath)],
+            [
+                DeleteOp(holderPath),
+                PutOp(keys.GetPath(DcsRecord.Deposed), DeposedRecord.WriteTakeover(basis, self), lease: 0),
+                PutOp(keys.LeaderPath, self.Value, lease),
+                ReadOp(keys.LeaderPath),
+            ],
             [ReadOp(keys.LeaderPath)]
         );
 

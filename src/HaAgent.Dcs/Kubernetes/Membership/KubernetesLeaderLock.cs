@@ -32,11 +32,7 @@ internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnershi
 
     /// <remarks>After a change, the holder may be this process, if an earlier attempt has succeeded.</remarks>
     public Task<LeaseResult> TakeOverAsync(ClusterState decided, DcsCall call) =>
-        WriteUnlessAsync(
-            basis => IsUnchanged(basis, decided) ? null : CheckHolder(basis),
-            call,
-            takeover: decided
-        );
+        WriteUnlessAsync(basis => IsUnchanged(basis, decided) ? null : CheckHolder(basis), call, takeover: decided);
 
     public Task<LeaseResult> ForceAcquireAsync(DcsCall call) => WriteUnlessAsync(_ => null, call);
 
@@ -183,13 +179,7 @@ internal sealed class KubernetesLeaderLock(ObjectStore store, MemberNameOwnershi
 
         // The other members start their timers when they see the write, which cannot be before it was sent.
         var sentAt = store.Connection.Now;
-        await store.WriteAsync(
-            basis,
-            StateObject.Leader,
-            annotations,
-            call,
-            CreateSubsets(basis.OwnPod)
-        );
+        await store.WriteAsync(basis, StateObject.Leader, annotations, call, CreateSubsets(basis.OwnPod));
         ownership.RecordHeld(basis.Objects.Epoch);
         return new(LeaseOutcome.Held, sentAt, stamp.Ttl, $"lease {stamp.Lease}") { LeaseId = stamp.Lease };
     }

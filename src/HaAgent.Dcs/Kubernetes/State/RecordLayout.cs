@@ -44,10 +44,11 @@ internal sealed record RecordLayout(DcsRecord Record, StateObject Home, params s
             DcsRecord.Status => new(record, StateObject.Leader, "optime", "slots", "retain_slots", "current_site"),
             DcsRecord.Sync => new(record, StateObject.Sync, "leader", "quorum", "sync_standby"),
             DcsRecord.Failover => new(record, StateObject.Failover, "leader", "member", "scheduled_at", "site"),
-            DcsRecord.Leader or DcsRecord.Failsafe or DcsRecord.VoluntaryFailover or DcsRecord.Challenge or DcsRecord.Deposed => new(
-                record,
-                StateObject.Leader
-            ),
+            DcsRecord.Leader
+            or DcsRecord.Failsafe
+            or DcsRecord.VoluntaryFailover
+            or DcsRecord.Challenge
+            or DcsRecord.Deposed => new(record, StateObject.Leader),
             _ => new(record, StateObject.Config),
         };
 
