@@ -1,3 +1,4 @@
+using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 
 namespace HaAgent.EndToEnd.Tests.EarlyTakeover;

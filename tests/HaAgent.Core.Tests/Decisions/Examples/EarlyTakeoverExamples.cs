@@ -119,7 +119,10 @@ internal static class EarlyTakeoverExamples
         KeepsFollowing("a pre_promote script could refuse", After(Failed).WithPrePromoteScript()),
         KeepsFollowing("the lease guard is missing", After(Failed).WithGuard(g => g with { MissingSince = Given.Now })),
         KeepsFollowing("replay is far behind", ChangeSql(After(Failed), sql => sql with { Received = new(1UL << 32) })),
-        KeepsFollowing("strict mode has no replica that keeps up", Strict(c => c with { ReplicationState = default, Position = new(1) })),
+        KeepsFollowing(
+            "strict mode has no replica that keeps up",
+            Strict(c => c with { ReplicationState = default, Position = new(1) })
+        ),
         KeepsFollowing(
             "strict mode cannot use the replica",
             Strict(c => c with { Tags = c.Tags with { NoSync = true } })
@@ -127,7 +130,12 @@ internal static class EarlyTakeoverExamples
         Expect<Decision.TakeOverLock>(
             ReasonId.TakingOverEarly,
             "Strict mode can use the old primary after a rewind",
-            Change(Strict(c => c with { ReplicationState = default, Position = new(1) }), "a", a => a with { CanRewind = true })
+            Change(Strict(c => c with { ReplicationState = default, Position = new(1) }), "a", a =>
+                a with
+                {
+                    CanRewind = true,
+                }
+            )
         ),
         Expect<Decision.TakeOverLock>(
             ReasonId.TakingOverEarly,
