@@ -17,21 +17,23 @@ public class DeposedPrimaryTests : TakeoverTestBase
 
         await leader.KillAgentAsync();
         File.Delete(Path.Combine(leader.DataDirectory, "patroni.dynamic.json"));
+        var earlierAttempts = CountAttempts();
         leader.Start();
 
-        // The configuration is due when the first request to the DCS has failed.
-        await Eventually.HoldsAsync("the agent waits for the DCS", Timeout, async () =>
-            await leader.Rest.CheckHealthAsync("/liveness") == 200
-            && await leader.GetDecisionReasonAsync() == "DcsUnavailable"
+        // The agent runs its routine tasks between two attempts to confirm the lock.
+        await Eventually.HoldsAsync("the agent makes its second attempt", Timeout, () =>
+            CountAttempts() >= earlierAttempts + 2
         );
-        await Eventually.HoldsAsync("the agent sends its next request", Timeout, async () =>
-            await leader.GetDecisionReasonAsync() != "DcsUnavailable"
+        await Eventually.AssertHoldsForAsync("commits wait for the standby", TimeSpan.FromSeconds(2), async () =>
+            await leader.QueryAsync("SHOW synchronous_standby_names") == standby.Name
         );
-        Assert.Equal(standby.Name, await leader.QueryAsync("SHOW synchronous_standby_names"));
 
         await leader.QueryAsync("ALTER SYSTEM SET synchronous_standby_names = ''");
         await leader.RunPgCtlAsync("reload");
         await Eventually.HoldsAsync($"{leader.Name} is fenced", Timeout, async () => !await leader.IsWritableAsync());
         leader.AssertDecided("F38");
+
+        int CountAttempts() =>
+            leader.ReadAgentLog().Count(line => line.Contains("(rule L10)", StringComparison.Ordinal));
     }
 }
