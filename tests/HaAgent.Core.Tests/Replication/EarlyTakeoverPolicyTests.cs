@@ -3,6 +3,7 @@ using HaAgent.Core.Decisions;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.EarlyTakeover;
 using HaAgent.Core.State.EarlyTakeover;
+using HaAgent.Core.State.Lease;
 using HaAgent.Core.Tests.Decisions;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
