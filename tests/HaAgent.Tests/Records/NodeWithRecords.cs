@@ -4,6 +4,7 @@ using HaAgent.Core;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Rules.Sync;
 using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Lease;
@@ -240,6 +241,11 @@ internal sealed class NodeWithRecords
                     var response =
                         peer.Name.Value == "a" ? new PeerResponse.Unreachable(PeerFailure.TimedOut) : PeerResponse;
                     _state = _state.Apply(new PeerResponded(new(peer.Name, _now, response)));
+                }
+
+                foreach (var server in OtherWriters.GetServersToPoll(View))
+                {
+                    _state = _state.Apply(new PeerServerPolled(server.Name, _now, RemoteServerState.Unreachable));
                 }
 
                 return true;

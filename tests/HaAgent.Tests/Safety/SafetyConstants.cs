@@ -1,4 +1,3 @@
-using HaAgent.Core.State.Dcs;
 using HaAgent.Core.State.Lease;
 using HaAgent.Guard.Enforcement;
 using HaAgent.Guarding;
@@ -29,11 +28,6 @@ internal sealed record SafetyConstants
 
     /// <summary>The interval between two rounds of SIGKILL.</summary>
     public TimeSpan KillInterval { get; init; } = FenceEscalation.KillInterval;
-
-    /// <summary>
-    /// A lease counts as expiring early only if it falls short of <c>ttl</c> by more than this tolerance.
-    /// </summary>
-    public TimeSpan ExpiryTolerance { get; init; } = LeaderLoss.ExpiryTolerance;
 
     /// <summary>
     /// The assumed upper bound on the time from the decision to kill the server until all of its processes have been

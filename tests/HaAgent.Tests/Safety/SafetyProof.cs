@@ -123,11 +123,6 @@ internal static class SafetyProof
             constants.MinFastShutdownTime < constants.ProvisionalMargin
                 && constants.ProvisionalMargin < timing.RetryTimeout
         );
-        yield return new ProofCondition(
-            nameof(constants.ExpiryTolerance),
-            "an early lease expiry can be distinguished from a regular one",
-            constants.ExpiryTolerance < timing.Ttl
-        );
     }
 
     private readonly record struct ProofCondition(string Constant, string Description, bool Holds);

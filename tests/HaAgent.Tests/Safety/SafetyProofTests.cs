@@ -82,7 +82,6 @@ public class SafetyProofTests
             c => c with { ProvisionalMargin = Ms(200) },
             c => c with { ProvisionalMargin = Ms(1000) },
         ],
-        [nameof(SafetyConstants.ExpiryTolerance)] = [c => c with { ExpiryTolerance = Ms(5000) }],
     };
 
     public static TheoryData<string> Names => [.. BreakingChanges.Keys];

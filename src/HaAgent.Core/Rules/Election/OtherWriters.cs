@@ -126,9 +126,12 @@ internal static class OtherWriters
             return published;
         }
 
-        return previousPrimary is null
-            ? new(name, HasOutdatedPrimaryResponse(view, name) ? NotPolled : NoLease)
-            : AssessPreviousPrimary(view, previousPrimary);
+        if (previousPrimary is not null)
+        {
+            return AssessPreviousPrimary(view, previousPrimary);
+        }
+
+        return new(name, HasOutdatedPrimaryResponse(view, name) ? NotPolled : NoLease);
     }
 
     /// <remarks>
