@@ -106,7 +106,8 @@ internal static class Program
         }
 
         var isCovered = args.Contains("--no-coverage") || CoverageRequirements.Check(batch, Console.Out);
-        return batch.Failed.Count == 0 && isCovered ? 0 : 1;
+        var areExcusesRare = ExcuseLimits.Check(batch.Coverage, batch.CompletedCount, Console.Out);
+        return batch.Failed.Count == 0 && isCovered && areExcusesRare ? 0 : 1;
     }
 
     private static void PrintProgress(HistoryBatch batch, long count) =>

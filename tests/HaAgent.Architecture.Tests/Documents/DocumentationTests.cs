@@ -37,6 +37,17 @@ public partial class DocumentationTests
     }
 
     [Fact]
+    public void EachExcuseLinksToLimitation()
+    {
+        var solution = Path.Join(Repository.Root, "HaAgent.sln");
+        var table = File.ReadAllText(Path.Join(Repository.Root, "tests/HaAgent.Simulation/Checkers/Excuses.cs"));
+        var links = table.Split('"').Where(text => text.StartsWith("docs/", StringComparison.Ordinal)).ToList();
+
+        Assert.NotEmpty(links);
+        Findings.AssertNone(links.Where(link => !Exists(link, relativeTo: solution)), "These sections do not exist.");
+    }
+
+    [Fact]
     public void EachAlertLinksToTroubleshootingSection()
     {
         const string Key = "runbook_url: ";

@@ -124,6 +124,7 @@ public class RandomHistoryTests
         }
 
         Assert.True(batch.Failed.Count == 0, report.ToString());
+        Assert.True(ExcuseLimits.Check(batch.Coverage, batch.CompletedCount, report), report.ToString());
         Assert.Distinct(batch.Hashes.Values); // Each seed must produce a different history.
     }
 

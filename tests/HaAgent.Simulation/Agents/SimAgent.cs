@@ -104,9 +104,6 @@ internal sealed class SimAgent
     /// <summary>The wall-clock time on the agent's host.</summary>
     public DateTimeOffset UtcNow => _clock.GetUtcNow();
 
-    /// <summary>The reason for the latest decision, or null before the first decision.</summary>
-    public ReasonId? LastReason => StatusCache.Latest?.Decision.Reason.Id;
-
     /// <summary>The simulation time of the last iteration that had a successful DCS reading.</summary>
     public TimeSpan LastDcsResponseAt { get; private set; } = TimeSpan.MinValue / 2;
 

@@ -6,12 +6,12 @@ namespace HaAgent.Simulation.Checkers;
 /// Checks invariant L3: a primary that serves its clients and can renew its lease is stopped only at an operator's
 /// request, whatever happens to the other members. Also checks that no guard fires beside a healthy agent.
 /// </summary>
-internal sealed class AvailabilityChecker(SimCluster cluster, InvariantExemptions exemptions)
+internal sealed class AvailabilityChecker(SimCluster cluster, InvariantJudge judge)
 {
     /// <summary>The coverage counter for the samples in which L3 applied although the cluster was degraded.</summary>
     public const string Protected = "L3 applied in a degraded cluster";
 
-    private readonly Dictionary<SimNode, TimeSpan> _excusedUntil = [];
+    private readonly Dictionary<SimNode, TimeSpan> _mayBeStoppedUntil = [];
     private readonly Dictionary<SimNode, TimeSpan> _lastStalledAt = [];
     private bool _areStopsForbidden;
 
@@ -19,7 +19,7 @@ internal sealed class AvailabilityChecker(SimCluster cluster, InvariantExemption
     private TimeSpan FaultEffectDelay => TimeSpan.FromSeconds(cluster.Timing.Ttl + 45);
 
     /// <summary>A <c>before_stop</c> script of random duration delays a stop by up to 40 s.</summary>
-    private TimeSpan ExcuseDuration =>
+    private TimeSpan ReactionTime =>
         TimeSpan.FromSeconds(
             cluster.LongestTtl + (cluster.Plan.HasScripts && cluster.Scripts.Duration is null ? 40 : 0)
         );
@@ -53,9 +53,9 @@ internal sealed class AvailabilityChecker(SimCluster cluster, InvariantExemption
             if (HasFault(node) || !CanRenewLease(node) || IsStopRequested(node))
             {
                 // The agent may act on a fault that has just ended, or on a lease that it could not renew in time.
-                _excusedUntil[node] = cluster.World.Time.Now + ExcuseDuration;
+                _mayBeStoppedUntil[node] = cluster.World.Time.Now + ReactionTime;
             }
-            else if (node.Server.IsWritable && !IsExcused(node) && !cluster.IsHealthy)
+            else if (node.Server.IsWritable && !MayBeStopped(node) && !cluster.IsHealthy)
             {
                 cluster.World.Count(Protected);
             }
@@ -87,17 +87,15 @@ internal sealed class AvailabilityChecker(SimCluster cluster, InvariantExemption
         }
 
         Sample();
-        if (!IsExcused(node) && !exemptions.WasSessionDestroyed(node))
+        if (!MayBeStopped(node))
         {
-            cluster.Violations.Add(
-                "L3",
-                $"the primary {node} was stopped ({description}) although it served clients and could renew its lease"
-            );
+            var message =
+                $"the primary {node} was stopped ({description}) although it served clients and could renew its lease";
+            judge.Report(new("L3", Symptom.PrimaryStopped, node, message));
         }
     }
 
-    private bool IsExcused(SimNode node) =>
-        exemptions.IsLockUnreliable || cluster.World.Time.Now <= _excusedUntil.GetValueOrDefault(node);
+    private bool MayBeStopped(SimNode node) => cluster.World.Time.Now <= _mayBeStoppedUntil.GetValueOrDefault(node);
 
     private static bool HasFault(SimNode node) =>
         node.Server.Faults is not { IsDiskFull: false, IsDiskNearlyFull: false, IsDiskHung: false }

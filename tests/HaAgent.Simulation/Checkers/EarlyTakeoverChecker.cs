@@ -9,7 +9,7 @@ namespace HaAgent.Simulation.Checkers;
 /// Checks the invariant "takeover", which replaces S1 for a leader that was deposed before its lease ended: it may
 /// still run as a primary, but its successor has every commit that it acknowledges.
 /// </summary>
-internal sealed class EarlyTakeoverChecker(SimCluster cluster, InvariantExemptions exemptions)
+internal sealed class EarlyTakeoverChecker(SimCluster cluster, GroundTruth truth, InvariantJudge judge)
 {
     public const string Counter = "early takeovers";
 
@@ -30,17 +30,13 @@ internal sealed class EarlyTakeoverChecker(SimCluster cluster, InvariantExemptio
         if (_requests.Remove(holder, out var target) && target == previous && cluster.Find(previous) is { } deposed)
         {
             cluster.World.Count(Counter);
-            exemptions.Depose(deposed);
+            truth.OnDeposed(deposed);
         }
     }
 
     public void OnCommitAcknowledged(CommitAck ack)
     {
-        if (
-            cluster.Find(ack.Server.Name) is not { } node
-            || !exemptions.IsDeposed(node)
-            || exemptions.AreTwoWritersAllowed
-        )
+        if (cluster.Find(ack.Server.Name) is not { } node || !truth.IsDeposed(node))
         {
             return;
         }
@@ -49,7 +45,8 @@ internal sealed class EarlyTakeoverChecker(SimCluster cluster, InvariantExemptio
         var isLost = cluster.LeaderNode is { Server: { IsWritable: true } successor } && !successor.Contains(ack);
         if (isLost || ack.StandbyConfirmations == 0)
         {
-            cluster.Violations.Add("takeover", $"the deposed {node} acknowledged a commit that its successor may lack");
+            var message = $"the deposed {node} acknowledged a commit that its successor may lack";
+            judge.Report(new("takeover", Symptom.LostCommit, node, message) { Commit = ack });
         }
     }
 }

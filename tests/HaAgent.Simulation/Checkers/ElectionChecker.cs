@@ -1,4 +1,3 @@
-using System.Text.Json;
 using HaAgent.Core.Reasons;
 using HaAgent.Model.Values;
 using HaAgent.Simulation.Cluster;
@@ -10,7 +9,7 @@ namespace HaAgent.Simulation.Checkers;
 /// Checks that the winner of an election has all the WAL of every eligible replica that the winner could have polled.
 /// Violations are reported under the name "election".
 /// </summary>
-internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions exemptions)
+internal sealed class ElectionChecker(SimCluster cluster, InvariantJudge judge)
 {
     /// <summary>The reason with which a replica acquires the lock in an election, as opposed to a switchover.</summary>
     public const ReasonId ElectionReason = ReasonId.AcquiringAsBestCandidate;
@@ -72,14 +71,9 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions ex
         }
     }
 
-    /// <summary>Called when a node that did not hold the leader lock acquires it.</summary>
-    public void OnLockAcquired(SimNode winner)
+    /// <summary>Called when a standby acquires the leader lock in an election.</summary>
+    public void OnElected(SimNode winner)
     {
-        if (winner.LastReason != ElectionReason || exemptions.IsLockUnreliable)
-        {
-            return;
-        }
-
         if (
             _lastPrimaryPosition is not { } reference
             || _lastLeaderPosition is not { } leaderPosition
@@ -95,17 +89,19 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions ex
             && FindBetterCandidate(winner, winnerPosition, reference) is var (node, peerPosition)
         )
         {
-            cluster.Violations.Add(
-                "election",
-                string.Create(
-                    System.Globalization.CultureInfo.InvariantCulture,
-                    $"{winner} won the election at {winnerPosition.End}, but the reachable member {node} had WAL up to {peerPosition}"
-                )
-            );
+            var message =
+                $"{winner} won at {winnerPosition.End}, but the reachable {node} had WAL up to {peerPosition}";
+            judge.Report(new("election", Symptom.WorseCandidate, winner, message) { Branch = reference.Branch });
         }
 
         cluster.World.Count("elections checked");
     }
+
+    /// <summary>Returns whether the node is another eligible candidate that the winner could have polled.</summary>
+    public bool IsRival(SimNode node, SimNode winner) =>
+        node != winner
+        && IsEligible(node)
+        && cluster.World.Time.Now - _unreachableAt.GetValueOrDefault((winner, node)) >= StabilityWindow;
 
     private (SimNode Node, Lsn End)? FindBetterCandidate(
         SimNode winner,
@@ -113,30 +109,13 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions ex
         (WalBranch Branch, Lsn End) reference
     )
     {
-        if (HasDuplicateTimeline(reference.Branch, winnerPosition.Branch))
-        {
-            return null; // An agent cannot distinguish two timelines that have the same ID.
-        }
-
-        if (
-            cluster.Etcd.WasRolledBack
-            && !reference.Branch.Includes(winnerPosition.Branch, winnerPosition.End, reference.End)
-            && !IsInDcsHistory(winnerPosition.Branch)
-        )
-        {
-            return null; // The DCS has lost the point at which the timelines diverged.
-        }
-
         foreach (var (node, peerPosition) in _positionsAtLockLoss)
         {
             // WAL that the leader did not write is on an abandoned timeline and does not count.
             var hasMoreWal =
                 !winnerPosition.Branch.Includes(peerPosition.Branch, peerPosition.End, winnerPosition.End)
                 && reference.Branch.Includes(peerPosition.Branch, peerPosition.End, reference.End);
-            var reachableFor =
-                cluster.World.Time.Now - _unreachableAt.GetValueOrDefault((winner, node), TimeSpan.MinValue / 2);
-            var isOtherCandidate = node != winner && IsEligible(node);
-            if (isOtherCandidate && hasMoreWal && reachableFor >= StabilityWindow)
+            if (hasMoreWal && IsRival(node, winner))
             {
                 return (node, peerPosition.End);
             }
@@ -197,18 +176,6 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions ex
             ? SyncKeyValue.Parse(stored.Value)
             : null;
 
-    /// <summary>Returns true if the <c>/history</c> key has an entry for this timeline.</summary>
-    private bool IsInDcsHistory(WalBranch branch)
-    {
-        if (cluster.Etcd.Find(SimCluster.Prefix + "history") is not { } stored)
-        {
-            return false;
-        }
-
-        using var lines = JsonDocument.Parse(stored.Value);
-        return lines.RootElement.EnumerateArray().Any(line => line[0].GetUInt32() == branch.TimelineId.Value);
-    }
-
     private static (WalBranch Branch, Lsn End)? GetPosition(SimNode node) =>
         node.Server.Directory is { Branch: { } branch, Flushed: var end } ? (branch, end) : null;
 
@@ -219,8 +186,9 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions ex
                 IsDown: false,
                 Guard.CannotStart: false,
                 Agent.Process.IsFrozen: false,
-                Host.IsFrozen: false,
-                Server: { Faults.IsDiskHung: false, Instance: { IsInRecovery: true } instance }
+                Host: { IsFrozen: false, AcceptsRestRequests: true },
+                Server:
+                { Faults: { IsDiskHung: false, DoesStatusQueryFail: false }, Instance: { IsInRecovery: true } instance }
             }
         && instance.CanServeNewConnections
         && cluster.Etcd.IsQuorumReachableFrom(node.Name);

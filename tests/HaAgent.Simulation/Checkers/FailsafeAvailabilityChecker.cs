@@ -7,7 +7,7 @@ using HaAgent.Simulation.Cluster;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>Checks that in failsafe mode a DCS outage does not stop a primary that can reach all members.</summary>
-internal sealed class FailsafeAvailabilityChecker(SimCluster cluster, InvariantExemptions exemptions)
+internal sealed class FailsafeAvailabilityChecker(SimCluster cluster, InvariantJudge judge)
 {
     private readonly Dictionary<SimNode, TimeSpan> _lastDisturbedAt = [];
     private readonly Dictionary<SimNode, NodeState> _states = [];
@@ -26,7 +26,6 @@ internal sealed class FailsafeAvailabilityChecker(SimCluster cluster, InvariantE
     {
         var isDisturbed =
             !cluster.IsFailsafe
-            || exemptions.IsLockUnreliable
             || cluster.Nodes.Any(node => !IsHealthy(node))
             || cluster.Leader is { } leader && leader != _leader;
         _leader = cluster.Leader ?? _leader;
@@ -52,10 +51,8 @@ internal sealed class FailsafeAvailabilityChecker(SimCluster cluster, InvariantE
             && cluster.World.Time.Now - cluster.LastRequestAt > TimeSpan.FromSeconds(cluster.LongestTtl)
         )
         {
-            cluster.Violations.Add(
-                "availability",
-                $"{node} was fenced ({reason}) although every member could have given a failsafe promise"
-            );
+            var message = $"{node} was fenced ({reason}) although every member could have given a failsafe promise";
+            judge.Report(new("availability", Symptom.PrimaryStopped, node, message));
         }
     }
 

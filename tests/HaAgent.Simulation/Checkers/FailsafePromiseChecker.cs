@@ -14,7 +14,7 @@ namespace HaAgent.Simulation.Checkers;
 /// to take over) on disk. A missing promise leads to two primaries only after a second fault, so this check finds the
 /// bug sooner than the single-writer invariant S1 does.
 /// </summary>
-internal sealed class FailsafePromiseChecker(SimCluster cluster, InvariantExemptions exemptions)
+internal sealed class FailsafePromiseChecker(SimCluster cluster, InvariantJudge judge)
 {
     /// <summary>Allows for a drift of 0.1% per clock over the longest lease.</summary>
     private static readonly TimeSpan ClockDriftTolerance = TimeSpan.FromSeconds(0.1);
@@ -30,7 +30,6 @@ internal sealed class FailsafePromiseChecker(SimCluster cluster, InvariantExempt
         if (
             nodeEvent is not FailsafeResponsesReceived { PromisedFor: not null }
             || state.Leadership.Authority is not WriteAuthority.FailsafePromises { Until: var until }
-            || exemptions.IsLockUnreliable
         )
         {
             return;
@@ -46,14 +45,12 @@ internal sealed class FailsafePromiseChecker(SimCluster cluster, InvariantExempt
         {
             if (node.PromiseFile.RemainingTime + ClockDriftTolerance < assumed)
             {
-                cluster.Violations.Add(
-                    "failsafe",
-                    string.Create(
-                        CultureInfo.InvariantCulture,
-                        $"{host} stays primary in failsafe mode for {assumed.TotalSeconds:0.000} s, but the promise "
-                            + $"of {node} lasts only {Math.Max(0, node.PromiseFile.RemainingTime.TotalSeconds):0.000} s"
-                    )
+                var message = string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{host} stays primary in failsafe mode for {assumed.TotalSeconds:0.000} s, but the promise "
+                        + $"of {node} lasts only {Math.Max(0, node.PromiseFile.RemainingTime.TotalSeconds):0.000} s"
                 );
+                judge.Report(new("failsafe", Symptom.OverestimatedAuthority, cluster.Find(host.Name)!, message));
             }
         }
     }

@@ -8,7 +8,7 @@ namespace HaAgent.Simulation.Checkers;
 /// separate process that stops PostgreSQL at that deadline. With a wrong record, nothing would stop the primary if its
 /// agent froze.
 /// </summary>
-internal sealed class GuardProtocolChecker(SimCluster cluster, InvariantExemptions exemptions)
+internal sealed class GuardProtocolChecker(SimCluster cluster, GroundTruth truth, InvariantJudge judge)
 {
     public long CheckCount { get; private set; }
 
@@ -24,7 +24,7 @@ internal sealed class GuardProtocolChecker(SimCluster cluster, InvariantExemptio
         }
 
         var wasDisarmed = before == DeadlineState.Armed && after == DeadlineState.Disarmed;
-        if (wasDisarmed && node.Server.IsWritable && !exemptions.IsLockUnreliable)
+        if (wasDisarmed && node.Server.IsWritable && !truth.MayBePaused(node))
         {
             cluster.Violations.Add(
                 "guard",
@@ -40,10 +40,11 @@ internal sealed class GuardProtocolChecker(SimCluster cluster, InvariantExemptio
     private void RequireArmedGuard(SimNode node, string action)
     {
         CheckCount++;
-        var isExempt = exemptions.IsLockUnreliable || cluster.IsBootstrapping || node.Agent is null;
-        if (node.Guard.State == DeadlineState.Disarmed && !isExempt)
+        var needsGuard = !truth.MayBePaused(node) && !cluster.IsBootstrapping(node);
+        if (node.Guard.State == DeadlineState.Disarmed && needsGuard)
         {
-            cluster.Violations.Add("guard", $"{node} {action} and its guard is disarmed");
+            var message = $"{node} {action} and its guard is disarmed";
+            judge.Report(new("guard", Symptom.DisarmedGuard, node, message));
         }
     }
 }

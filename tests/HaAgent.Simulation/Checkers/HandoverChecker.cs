@@ -8,7 +8,7 @@ namespace HaAgent.Simulation.Checkers;
 /// Checks two invariants. "handover": no acknowledged commit is lost in a handover that the candidate has confirmed.
 /// "lag": the winner of an election does not lag by more than <c>maximum_lag_on_failover</c>.
 /// </summary>
-internal sealed class HandoverChecker(SimCluster cluster, InvariantExemptions exemptions)
+internal sealed class HandoverChecker(SimCluster cluster, InvariantJudge judge)
 {
     /// <summary>A promotion counts as part of the handover only within this time after the lock was released.</summary>
     private static readonly TimeSpan TakeoverTimeout = TimeSpan.FromSeconds(5);
@@ -33,11 +33,10 @@ internal sealed class HandoverChecker(SimCluster cluster, InvariantExemptions ex
 
     public void OnCommitAcknowledged(CommitAck ack) => _lastAck[ack.Server] = ack;
 
-    public void OnLockAcquired(SimNode node, long? optime)
+    public void OnElected(SimNode node, long? optime)
     {
         // The data directory may have been lost while the request for the lock was in flight.
-        var wonElection = node.LastReason == ElectionChecker.ElectionReason && !exemptions.IsLockUnreliable;
-        if (wonElection && optime is { } last && node.Server.Directory.Branch is not null)
+        if (optime is { } last && node.Server.Directory.Branch is not null)
         {
             CheckCount++;
             var lag = last - (long)node.Server.Directory.Flushed.Value;
@@ -65,20 +64,11 @@ internal sealed class HandoverChecker(SimCluster cluster, InvariantExemptions ex
             return; // The candidate did not take over. As in any failover, unreplicated commits may be lost.
         }
 
-        // An agent cannot distinguish two timelines that have the same ID.
-        if (
-            !node.Server.Contains(handover.Last)
-            && !exemptions.IsLockUnreliable
-            && !ElectionChecker.HasDuplicateTimeline(
-                handover.From.Server.Directory.Branch,
-                node.Server.Directory.Branch?.Parent
-            )
-        )
+        if (!node.Server.Contains(handover.Last))
         {
-            cluster.Violations.Add(
-                "handover",
-                $"{node} took over from {handover.From} without the acknowledged commit at {handover.Last.Lsn}"
-            );
+            var message =
+                $"{node} took over from {handover.From} without the acknowledged commit at {handover.Last.Lsn}";
+            judge.Report(new("handover", Symptom.WorseCandidate, node, message) { Branch = handover.Last.Branch });
         }
     }
 

@@ -10,7 +10,7 @@ namespace HaAgent.Simulation.Checkers;
 /// Checks that no agent relies on its lease for longer than the DCS guarantees it. Such a bug leads to two primaries
 /// only after a second fault, so this check finds it sooner than the single-writer invariant S1 does.
 /// </summary>
-internal sealed class LeaseDurationChecker(SimCluster cluster, InvariantExemptions exemptions)
+internal sealed class LeaseDurationChecker(SimCluster cluster, InvariantJudge judge)
 {
     /// <summary>
     /// Allows for a drift of 0.1% per clock over the longest lease, which the agent's safety margins cover.
@@ -25,7 +25,7 @@ internal sealed class LeaseDurationChecker(SimCluster cluster, InvariantExemptio
     /// <param name="leaseEnd">The lease expiry that the agent assumes, in ticks of its host's clock.</param>
     public void OnGuardArmed(SimNode node, long leaseEnd, long leaseId)
     {
-        if (leaseId == 0 || exemptions.IsLockUnreliable || GetRemainingTime(leaseId) is not { } remaining)
+        if (leaseId == 0 || GetRemainingTime(leaseId) is not { } remaining)
         {
             return;
         }
@@ -37,14 +37,12 @@ internal sealed class LeaseDurationChecker(SimCluster cluster, InvariantExemptio
         var assumed = node.Host.ToSimulationTime(TimeSpan.FromTicks(leaseEnd - node.Host.Boottime));
         if (assumed > actual + ClockDriftTolerance)
         {
-            cluster.Violations.Add(
-                "lease",
-                string.Create(
-                    System.Globalization.CultureInfo.InvariantCulture,
-                    $"{node} relies on lease {leaseId:x} for {assumed.TotalSeconds:0.000} s, "
-                        + $"but the DCS guarantees it for only {actual.TotalSeconds:0.000} s"
-                )
+            var message = string.Create(
+                System.Globalization.CultureInfo.InvariantCulture,
+                $"{node} relies on lease {leaseId:x} for {assumed.TotalSeconds:0.000} s, "
+                    + $"but the DCS guarantees it for only {actual.TotalSeconds:0.000} s"
             );
+            judge.Report(new("lease", Symptom.OverestimatedAuthority, node, message));
         }
     }
 

@@ -20,6 +20,13 @@ internal sealed class LogicalSlotChecker(SimCluster cluster)
     private WalBranch? _branch;
     private Lsn _position;
 
+    /// <summary>Returns the node's logical slot or its copy of it, unless that is missing or invalidated.</summary>
+    public static SimSlot? FindSlot(SimNode node) =>
+        node.Server.Directory.Slots.GetValueOrDefault(ClusterPlan.LogicalSlot)
+            is { IsPhysical: false, IsLost: false } slot
+            ? slot
+            : null;
+
     public void Consume()
     {
         var now = cluster.World.Time.Now;
@@ -31,8 +38,7 @@ internal sealed class LogicalSlotChecker(SimCluster cluster)
         if (
             _isDisconnected
             || cluster.LeaderNode is not { Server: { IsWritable: true, Directory: var directory } } leader
-            || directory.Slots.GetValueOrDefault(ClusterPlan.LogicalSlot)
-                is not { IsPhysical: false, IsLost: false } slot
+            || FindSlot(leader) is not { } slot
         )
         {
             return;

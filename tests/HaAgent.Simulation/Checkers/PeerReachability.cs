@@ -1,5 +1,6 @@
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Status;
+using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Checkers;
@@ -11,6 +12,10 @@ internal sealed class PeerReachability(SimCluster cluster)
     public static readonly TimeSpan StabilityWindow = TimeSpan.FromSeconds(15);
 
     private readonly Dictionary<(SimNode From, SimNode To), TimeSpan> _unreachableAt = [];
+    private readonly Dictionary<SimNode, TimeSpan> _serverUnreachableAt = [];
+
+    /// <summary>The leader that each agent process could last read in the DCS.</summary>
+    private readonly Dictionary<SimAgent, SimNode> _lastLeaderSeen = [];
 
     /// <summary>Called before each round of client writes.</summary>
     public void Sample()
@@ -25,6 +30,8 @@ internal sealed class PeerReachability(SimCluster cluster)
                     _unreachableAt[(node, peer)] = cluster.World.Time.Now;
                 }
             }
+
+            SampleLastLeader(peer);
         }
     }
 
@@ -51,8 +58,45 @@ internal sealed class PeerReachability(SimCluster cluster)
         return [.. peers.Where(peer => _unreachableAt.GetValueOrDefault((node, peer)) <= since)];
     }
 
+    /// <summary>Returns the last leader if the node could have queried its server throughout the window.</summary>
+    public SimNode? FindQueryableLastLeader(SimNode node) =>
+        node.Agent is { } agent
+        && _lastLeaderSeen.TryGetValue(agent, out var leader)
+        && cluster.World.Time.Now - _serverUnreachableAt.GetValueOrDefault(node) >= StabilityWindow
+            ? leader
+            : null;
+
+    private void SampleLastLeader(SimNode node)
+    {
+        if (node.Agent is not { } agent)
+        {
+            return;
+        }
+
+        var leader = _lastLeaderSeen.GetValueOrDefault(agent);
+        if (
+            leader?.Server is not { Instance.CanServeNewConnections: true, Faults.DoRemoteQueriesFail: false }
+            || !CanPoll(node, leader)
+        )
+        {
+            _serverUnreachableAt[node] = cluster.World.Time.Now;
+        }
+
+        if (
+            cluster.LeaderNode is { } current
+            && current != leader
+            && current != node
+            && cluster.Etcd.IsQuorumReachableFrom(node.Name)
+        )
+        {
+            _lastLeaderSeen[agent] = current;
+            _serverUnreachableAt[node] = cluster.World.Time.Now;
+        }
+    }
+
     private bool CanRespond(SimNode node) =>
         node is { Host: { IsFrozen: false, AcceptsRestRequests: true }, Server.Faults.IsDiskHung: false }
+        && !node.Server.Faults.DoesStatusQueryFail
         && ReportsPosition(node)
         && cluster.Etcd.Keyspace.Find(node.MemberKey) is not null;
 

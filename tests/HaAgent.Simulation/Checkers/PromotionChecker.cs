@@ -8,45 +8,35 @@ namespace HaAgent.Simulation.Checkers;
 /// An agent may decide to promote while it holds the lock, freeze, and issue the promotion after the lock has expired.
 /// That is allowed if the deadline of the lease guard has passed, because the guard process then stops the server.
 /// </remarks>
-internal sealed class PromotionChecker(
-    SimCluster cluster,
-    InvariantExemptions exemptions,
-    FailsafePromiseChecker failsafe
-)
+internal sealed class PromotionChecker(SimCluster cluster, InvariantJudge judge, FailsafePromiseChecker failsafe)
 {
     public long CheckCount { get; private set; }
 
     public void OnPromoteIssued(SimNode node)
     {
         CheckCount++;
-        if (HoldsLockOrIsExempt(node) || IsGuardDue(node))
+        if (HoldsLockOrBootstraps(node) || IsGuardDue(node))
         {
             return;
         }
 
-        cluster.Violations.Add("S3", $"{node} was promoted while the leader key holds {cluster.Leader ?? "nothing"}");
+        var message = $"{node} was promoted while the leader key holds {cluster.Leader ?? "nothing"}";
+        judge.Report(new("S3", Symptom.PrimaryWithoutLock, node, message));
     }
 
     /// <summary>Called when a server starts to accept writes, after a promotion or a start as primary.</summary>
     public void OnBecameWritable(SimNode node)
     {
         CheckCount++;
-        var hasAuthority = HoldsLockOrIsExempt(node) || failsafe.HasFailsafeAuthority(node);
-        if (!hasAuthority && !node.HasJustThawed && !node.IsUnguarded)
+        var hasAuthority = HoldsLockOrBootstraps(node) || failsafe.HasFailsafeAuthority(node);
+        if (!hasAuthority)
         {
-            cluster.Violations.Add(
-                "S3",
-                $"{node} became writable while the leader key holds {cluster.Leader ?? "nothing"}"
-            );
+            var message = $"{node} became writable while the leader key holds {cluster.Leader ?? "nothing"}";
+            judge.Report(new("S3", Symptom.PrimaryWithoutLock, node, message));
         }
     }
 
-    private bool HoldsLockOrIsExempt(SimNode node) =>
-        cluster.Leader == node.Name
-        || exemptions.IsLockUnreliable
-        || cluster.IsBootstrapping
-        || exemptions.IsDeposed(node)
-        || exemptions.WasSessionDestroyed(node);
+    private bool HoldsLockOrBootstraps(SimNode node) => cluster.Leader == node.Name || cluster.IsBootstrapping(node);
 
     private bool IsGuardDue(SimNode node)
     {

@@ -6,7 +6,7 @@ namespace HaAgent.Simulation.Checkers;
 /// <summary>
 /// Checks part of invariant S7: a replica that is reported as streaming has no WAL that the leader lacks.
 /// </summary>
-internal sealed class ReplicaDivergenceChecker(SimCluster cluster, InvariantExemptions exemptions)
+internal sealed class ReplicaDivergenceChecker(SimCluster cluster)
 {
     /// <summary>
     /// The time allowed for the leader to publish its state and for the replica's agent to detect the divergence.
@@ -21,8 +21,7 @@ internal sealed class ReplicaDivergenceChecker(SimCluster cluster, InvariantExem
     {
         if (
             cluster.LeaderNode
-                is not { Server: { IsWritable: true, Directory: { Branch: { } leaderBranch } leaderDirectory } } leader
-            || exemptions.IsLockUnreliable
+            is not { Server: { IsWritable: true, Directory: { Branch: { } leaderBranch } leaderDirectory } } leader
         )
         {
             _divergedSince.Clear();

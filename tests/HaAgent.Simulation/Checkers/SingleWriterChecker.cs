@@ -8,93 +8,52 @@ namespace HaAgent.Simulation.Checkers;
 /// </summary>
 /// <remarks>
 /// The check runs before each round of client writes, when a server becomes writable, and when the lock changes owner.
-/// <para>
-/// docs/safety/guarantees.md lists the exemptions: a pause, until the node has had time to notice its end; a frozen
-/// host, until its agent or lease guard runs again; a node whose agent and guard are both dead or frozen; a lease that
-/// etcd revoked early; and the cases in <see cref="UndetectableRollbacks"/>.
-/// </para>
 /// </remarks>
-internal sealed class SingleWriterChecker
+internal sealed class SingleWriterChecker(SimCluster cluster, InvariantJudge judge)
 {
-    /// <summary>The time that a restarted or resumed agent or guard needs for its first action.</summary>
-    private static readonly TimeSpan RestartGracePeriod = TimeSpan.FromSeconds(1);
-
     /// <summary>Allows for a drift of 0.1% per clock over the longest lease.</summary>
     private static readonly TimeSpan ClockDriftTolerance = TimeSpan.FromSeconds(0.1);
-
-    private readonly SimCluster _cluster;
-    private readonly InvariantExemptions _exemptions;
-    private readonly Dictionary<SimNode, TimeSpan> _lastUnguardedAt = [];
-
-    public SingleWriterChecker(SimCluster cluster, InvariantExemptions exemptions)
-    {
-        _cluster = cluster;
-        _exemptions = exemptions;
-    }
 
     public long CheckCount { get; private set; }
 
     public void Check()
     {
         CheckCount++;
-        _exemptions.Sample();
-        SimNode? writer = null;
-        foreach (var node in _cluster.Nodes)
+        var writers = cluster.Nodes.Where(node => node.Server.IsWritable).ToList();
+        foreach (var node in writers.Where(node => node.IsPastLeaseEnd))
         {
-            if (node.IsUnguarded)
-            {
-                _lastUnguardedAt[node] = _cluster.World.Time.Now;
-            }
+            var message = $"{node} could acknowledge a write after the end of its lease by its own clock";
+            judge.Report(new("S2", Symptom.WritableAfterLease, node, message));
+        }
 
-            if (!node.Server.IsWritable)
-            {
-                continue;
-            }
+        if (writers.Count < 2)
+        {
+            return;
+        }
 
-            if (node.IsPastLeaseEnd && !_exemptions.IsPaused && !IsExempt(node))
-            {
-                _cluster.Violations.Add(
-                    "S2",
-                    $"{node} could acknowledge a write after the end of its lease by its own clock"
-                );
-            }
-
-            if (_exemptions.IsDeposed(node))
-            {
-                continue; // EarlyTakeoverChecker checks its commits.
-            }
-
-            var hasOtherWriter = writer is not null && !IsExempt(writer);
-            if (hasOtherWriter && !_exemptions.AreTwoWritersAllowed && !IsExempt(node))
-            {
-                _cluster.Violations.Add("S1", $"{writer} and {node} could both acknowledge a write");
-            }
-
-            writer = node;
+        // Every writer but one needs an excuse of its own.
+        var problem = $"{string.Join(" and ", writers)} could each acknowledge a write";
+        var unexcused = writers
+            .OrderByDescending(node => node == cluster.LeaderNode)
+            .Select(node => new Breach("S1", Symptom.SecondWriter, node, problem))
+            .Where(breach => !judge.TryExcuse(breach));
+        foreach (var breach in unexcused.Skip(1))
+        {
+            judge.Report(breach);
         }
     }
 
-    /// <summary>Called when <paramref name="holder"/> acquires the leader lock.</summary>
-    public void OnLockAcquired(string holder)
+    /// <summary>Called when the agent of <paramref name="holder"/> acquires the leader lock.</summary>
+    public void OnLockAcquired(SimNode holder)
     {
         CheckCount++;
-        foreach (var node in _cluster.Nodes.Where(node => !_exemptions.IsDeposed(node)))
+        foreach (var node in cluster.Nodes.Where(node => node != holder))
         {
-            var isOtherWriter = node.Name != holder && node.Server.IsWritable;
-            if (isOtherWriter && !_exemptions.IsLockUnreliable && !IsExempt(node))
+            if (node.Server.IsWritable || ClaimsFloatingIp(node))
             {
-                _cluster.Violations.Add(
-                    "S2",
-                    $"{holder} acquired the leader lock while {node} could still acknowledge writes"
-                );
-            }
-
-            if (node.Name != holder && !_exemptions.IsLockUnreliable && ClaimsFloatingIp(node))
-            {
-                _cluster.Violations.Add(
-                    "S2",
-                    $"{holder} acquired the leader lock while {node} could still have the floating IP address"
-                );
+                var ability = node.Server.IsWritable ? "acknowledge writes" : "have the floating IP address";
+                var message = $"{holder} acquired the leader lock while {node} could still {ability}";
+                judge.Report(new("S2", Symptom.LockOverlap, node, message));
             }
         }
     }
@@ -102,13 +61,4 @@ internal sealed class SingleWriterChecker
     /// <summary>Returns whether the node's last claim, without the extension of a pause, is still in effect.</summary>
     private static bool ClaimsFloatingIp(SimNode node) =>
         node.Agent?.StatusCache.Latest?.FloatingIpClaim.Until.Ticks - node.Host.Boottime > ClockDriftTolerance.Ticks;
-
-    private bool IsExempt(SimNode node)
-    {
-        var now = _cluster.World.Time.Now;
-        return node.HasJustThawed
-            || node.IsUnguarded
-            || _exemptions.MayStillBePaused(node)
-            || (_lastUnguardedAt.TryGetValue(node, out var unguardedAt) && now - unguardedAt <= RestartGracePeriod);
-    }
 }

@@ -19,57 +19,46 @@ namespace HaAgent.Simulation.Checkers;
 internal sealed class SynchronousModeChecker
 {
     private readonly SimCluster _cluster;
-    private readonly InvariantExemptions _exemptions;
-    private readonly FailoverRequestTracker _failovers;
-    private readonly CommitDurabilityChecker _durability;
-    private readonly List<CommitAck> _acks = [];
+    private readonly GroundTruth _truth;
+    private readonly InvariantJudge _judge;
+    private readonly List<CommitAck> _commits = [];
     private readonly Dictionary<SimAgent, ImmutableDictionary<NodeName, PeerReading>> _peerReadings = [];
     private SyncKeyValue? _sync;
     private CommitAck? _lastAck;
     private string? _lastPrimary;
+    private SimNode? _lastChecked;
 
-    public SynchronousModeChecker(SimCluster cluster, InvariantExemptions exemptions, FailoverRequestTracker failovers)
+    public SynchronousModeChecker(SimCluster cluster, GroundTruth truth, InvariantJudge judge)
     {
-        _failovers = failovers;
         _cluster = cluster;
-        _exemptions = exemptions;
-        _durability = new CommitDurabilityChecker(cluster.Violations);
+        _truth = truth;
+        _judge = judge;
         cluster.EventApplied += (agent, _, state) => _peerReadings[agent] = state.Peers.Readings;
     }
-
-    /// <summary>
-    /// True if S4 is not guaranteed: two writers are allowed, or synchronous mode is or was turned off.
-    /// </summary>
-    private bool IsExempt =>
-        _exemptions.AreTwoWritersAllowed || _cluster.WasSynchronousModeDisabled || _cluster.Synchronous.Mode == "off";
 
     /// <summary>
     /// The value that a leader last wrote to <c>/sync</c>, even if a DCS rollback has undone the write.
     /// </summary>
     public SyncKeyValue? LastSync { get; private set; }
 
-    /// <summary>Stops checking the commits that match <paramref name="isExempt"/>.</summary>
-    /// <returns>True if any commit matched.</returns>
-    public bool Forget(Func<CommitAck, bool> isExempt) => _durability.Forget(commit => isExempt(_acks[(int)commit.Id]));
-
     public void OnCommitAcknowledged(CommitAck ack)
     {
-        var isDeposed = _cluster.Find(ack.Server.Name) is { } node && _exemptions.IsDeposed(node);
-        if (_cluster.Leader != ack.Server.Name && !isDeposed && !HasLostLockUnknowingly(ack.Server))
-        {
-            return; // Invariant S1 checks for a second writer. If one is allowed, its commits may be lost.
-        }
-
-        if (_cluster.LeaderNode is { } leader && leader.Server == ack.Server && _exemptions.WasDeposed(leader))
-        {
-            CheckCommitsOf(leader);
-        }
-
         if (ack.StandbyConfirmations > 0)
         {
             _cluster.World.Count("commit waited for a standby");
-            _durability.OnCommitAcknowledged(new(_acks.Count, IsSynchronous: true));
-            _acks.Add(ack);
+            _commits.Add(ack);
+        }
+
+        if (_cluster.LeaderNode is not { } leader || leader.Server != ack.Server)
+        {
+            _lastChecked = null; // The leader must have this commit too.
+            return;
+        }
+
+        // A server that is already writable can become the leader, for example in a pause.
+        if (leader != _lastChecked)
+        {
+            CheckCommitsOf(leader);
         }
 
         ClearRevertedFlags(ack);
@@ -92,19 +81,9 @@ internal sealed class SynchronousModeChecker
         CheckElectableStandbys();
     }
 
-    /// <summary>Called when a node that did not hold the leader lock acquires it.</summary>
-    public void OnLockAcquired(SimNode winner)
+    /// <summary>Checks that the winner polled enough standbys to have seen every synchronous commit.</summary>
+    public void OnElected(SimNode winner)
     {
-        if (_failovers.IsForced(winner))
-        {
-            _durability.Forget(); // In a manual failover, the operator accepts data loss.
-        }
-
-        if (winner.LastReason != ElectionChecker.ElectionReason || IsExempt || _exemptions.IsLockUnreliable)
-        {
-            return;
-        }
-
         if (winner.Agent is not { } agent || _sync is not { } sync || sync.Leader == winner.Name)
         {
             return;
@@ -124,18 +103,20 @@ internal sealed class SynchronousModeChecker
                 sync.Standbys.Length == 0
                     ? new CommitQuorum(new HashSet<string> { sync.Leader }, Confirmations: 1)
                     : new CommitQuorum(sync.Standbys.ToHashSet(), sync.Standbys.Length - sync.Quorum);
-            _durability.OnElected(winner.Name, quorum, polled);
+            if (!quorum.IsCoveredBy(polled))
+            {
+                var names = string.Join(", ", polled.Order(StringComparer.Ordinal));
+                var message =
+                    $"{winner} was elected after polling {names}, but the others could have confirmed a commit";
+                _judge.Report(new("S4", Symptom.CommitAtRisk, winner, message));
+            }
         }
     }
 
     public void OnBecameWritable(SimNode node)
     {
         _lastPrimary = _cluster.Leader == node.Name ? node.Name : _lastPrimary;
-        if (IsExempt || _failovers.IsForced(node))
-        {
-            _durability.Forget();
-            return;
-        }
+        _lastChecked = null;
 
         if (_cluster.Leader != node.Name)
         {
@@ -144,7 +125,7 @@ internal sealed class SynchronousModeChecker
 
         // A deposed leader that is cut off may restart its server under its old lease, and an operator may have put its
         // name into the leader key. It must then acknowledge no commit, so it is checked when it does.
-        if (!_exemptions.WasDeposed(node))
+        if (!_truth.Has(node, Circumstance.Deposed))
         {
             CheckCommitsOf(node);
         }
@@ -152,28 +133,18 @@ internal sealed class SynchronousModeChecker
 
     private void CheckCommitsOf(SimNode node)
     {
-        if (IsExempt)
-        {
-            return;
-        }
+        _lastChecked = node;
 
         // A restore discards the commits after its target.
-        Forget(ack => ack.Branch.Generation < node.Server.Directory.Branch!.RestoredIn && !node.Server.Contains(ack));
+        var restoredIn = node.Server.Directory.Branch!.RestoredIn;
+        foreach (var lost in _commits.Where(ack => ack.Branch.Generation >= restoredIn && !node.Server.Contains(ack)))
+        {
+            var message = $"{node} is primary without the synchronous commit of {lost.Server.Name} at {lost.Lsn}";
+            _judge.Report(new("S4", Symptom.LostCommit, node, message) { Commit = lost });
+        }
 
-        // Ignore a commit if faults destroyed every copy of it. That exceeds what synchronous replication tolerates.
-        Forget(ack => !_cluster.Nodes.Any(other => other.Server.Contains(ack)));
-        _durability.OnBecamePrimary(node.Name, commit => node.Server.Contains(_acks[(int)commit.Id]));
+        _commits.RemoveAll(ack => !node.Server.Contains(ack));
     }
-
-    /// <summary>
-    /// Returns true if the server is the running primary and has lost the lock through a DCS rollback or an edit of the
-    /// leader key. Its commits are still guaranteed.
-    /// </summary>
-    private bool HasLostLockUnknowingly(Postgres.SimPostgresServer server) =>
-        server.Name == _lastPrimary
-        && _exemptions.IsLockUnreliable
-        && !_exemptions.AreTwoWritersAllowed
-        && _cluster.Find(server.Name) is { HasJustThawed: false, IsUnguarded: false };
 
     private bool IsFinalLsnPublished() =>
         _cluster.Etcd.Find(SimCluster.Prefix + "status") is { } status
@@ -194,7 +165,7 @@ internal sealed class SynchronousModeChecker
     /// </summary>
     private void CheckElectableStandbys()
     {
-        if (_sync is not { } sync || _lastAck is not { } ack || sync.Leader != ack.Server.Name || IsExempt)
+        if (_sync is not { } sync || _lastAck is not { } ack || sync.Leader != ack.Server.Name)
         {
             return;
         }
@@ -209,11 +180,10 @@ internal sealed class SynchronousModeChecker
             .ToArray();
         if (lacking.Length > sync.Quorum)
         {
-            _cluster.Violations.Add(
-                "S4",
+            var message =
                 $"/sync (quorum {sync.Quorum}) allows the election of {string.Join(" or ", lacking)} "
-                    + $"without the last commit of {sync.Leader}"
-            );
+                + $"without the last commit of {sync.Leader}";
+            _judge.Report(new("S4", Symptom.CommitAtRisk, _cluster.Find(sync.Leader)!, message) { Commit = ack });
         }
     }
 }

@@ -7,15 +7,9 @@ namespace HaAgent.Simulation.Checkers;
 /// Checks part of invariant S7: no agent starts a timeline with an ID that another server has already used, and no
 /// server follows the timeline of another cluster.
 /// </summary>
-internal sealed class TimelineUniquenessChecker(SimCluster cluster)
+internal sealed class TimelineUniquenessChecker(SimCluster cluster, InvariantJudge judge)
 {
     private readonly Dictionary<(string System, uint Number), WalBranch> _used = [];
-
-    /// <summary>
-    /// The timelines whose IDs could not be reserved in the DCS because etcd was out of space. The agent promotes
-    /// anyway, because waiting would leave the cluster without a primary.
-    /// </summary>
-    private readonly HashSet<WalBranch> _unreserved = [];
 
     /// <summary>The servers that an operator promoted. PostgreSQL chose their timeline IDs without the agent.</summary>
     private readonly HashSet<SimPostgresServer> _manuallyPromoted = [];
@@ -44,9 +38,10 @@ internal sealed class TimelineUniquenessChecker(SimCluster cluster)
     {
         var branch = server.Directory.Branch!.TimelineStart; // A primary always has a branch.
 
-        if (cluster.Etcd.RefusesWrites)
+        var node = cluster.Find(server.Name)!;
+        if (cluster.IsBootstrapping(node))
         {
-            _unreserved.Add(branch);
+            _used.Clear(); // A bootstrap from a backup begins a new cluster with the old system identifier.
         }
 
         var key = (server.Directory.SystemIdentifier, branch.TimelineId.Value);
@@ -54,17 +49,10 @@ internal sealed class TimelineUniquenessChecker(SimCluster cluster)
         {
             cluster.World.Count("timelines checked");
         }
-        else if (
-            !_manuallyPromoted.Contains(server)
-            && !cluster.Etcd.WasRolledBack
-            && !_unreserved.Contains(_used[key])
-        )
+        else if (!_manuallyPromoted.Contains(server))
         {
-            cluster.Violations.Add("S7", $"{server.Name} started a second timeline {branch.TimelineId}");
-        }
-        else
-        {
-            cluster.World.Count("timeline ID reused after a manual promotion or a DCS failure");
+            var message = $"{server.Name} started a second timeline {branch.TimelineId}";
+            judge.Report(new("S7", Symptom.ReusedTimeline, node, message) { Branch = _used[key] });
         }
     }
 }

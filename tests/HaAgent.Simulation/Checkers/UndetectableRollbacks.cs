@@ -7,12 +7,12 @@ using HaAgent.Simulation.Postgres;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// Suspends invariants S1 (single writer) and S4 (no loss of synchronous commits) after the DCS or a disk has returned
-/// to an earlier state, but only in the cases that no agent can detect.
+/// Records in <see cref="GroundTruth"/> which nodes and commits are affected by a rollback of the DCS or of a disk that
+/// no agent can detect.
 /// </summary>
 internal sealed class UndetectableRollbacks(
     SimCluster cluster,
-    InvariantExemptions exemptions,
+    GroundTruth truth,
     PeerReachability reachability,
     SynchronousModeChecker commits
 )
@@ -29,21 +29,18 @@ internal sealed class UndetectableRollbacks(
     /// </summary>
     private readonly Dictionary<SimNode, SimDirectory> _beforeRevert = [];
 
-    private bool _isDcsRepairPending;
-
     /// <summary>Called before each round of client writes.</summary>
     public void Sample()
     {
         if (
-            (!_isDcsRepairPending && _staleNodes.Count + _beforeRevert.Count == 0)
-            || exemptions.IsLockUnreliable
+            _staleNodes.Count + _beforeRevert.Count == 0
+            || truth.IsDcsRepairPending
             || cluster.LeaderNode is not { Server.IsWritable: true } leader
         )
         {
             return;
         }
 
-        _isDcsRepairPending = false;
         foreach (var node in cluster.Nodes.Where(node => node == leader || node.StreamsFrom(leader)))
         {
             _staleNodes.Remove(node);
@@ -54,7 +51,6 @@ internal sealed class UndetectableRollbacks(
     /// <summary>Called just before the DCS is rolled back to <paramref name="revision"/>.</summary>
     public void OnDcsRollingBack(long revision)
     {
-        _isDcsRepairPending = true;
         foreach (var node in cluster.Nodes)
         {
             if (
@@ -68,7 +64,7 @@ internal sealed class UndetectableRollbacks(
 
             if (_beforeRevert.Remove(node, out var before))
             {
-                ForgetLostCommits(node, before, "undetectable: a DCS rollback after a revert");
+                MarkLostCommits(node, before);
             }
         }
     }
@@ -77,10 +73,10 @@ internal sealed class UndetectableRollbacks(
     /// <param name="before">A copy of the data directory as it was before the revert.</param>
     public void OnWholeDiskReverted(SimNode node, SimDirectory before)
     {
-        if (_isDcsRepairPending)
+        if (truth.IsDcsRepairPending)
         {
             _staleNodes.Add(node);
-            ForgetLostCommits(node, before, "undetectable: a revert after a DCS rollback");
+            MarkLostCommits(node, before);
         }
         else if (StatusShowsLoss(node))
         {
@@ -89,33 +85,28 @@ internal sealed class UndetectableRollbacks(
         else
         {
             // WriteGateChecker still requires the node to notice a reachable member that has more WAL.
-            ForgetLostCommits(node, before, "undetectable: a revert that /status does not show");
+            MarkLostCommits(node, before);
         }
     }
 
     /// <summary>Called when the node's agent decides to promote its server or to start it as primary.</summary>
     public void OnDecidedToBecomePrimary(SimNode node)
     {
-        if (!_staleNodes.Contains(node) || !_isDcsRepairPending)
+        if (!_staleNodes.Contains(node) || !truth.IsDcsRepairPending)
         {
             return;
         }
 
         var reachable = reachability.GetReachablePeers(node);
-        if (
-            cluster.Nodes.Any(peer =>
-                peer != node && peer.Guard.State == DeadlineState.Armed && !reachable.Contains(peer)
-            )
-        )
+        var unreachable = cluster.Nodes.Where(peer => peer != node && !reachable.Contains(peer));
+        foreach (var primary in unreachable.Where(peer => peer.Guard.State == DeadlineState.Armed))
         {
-            cluster.World.Count("undetectable: a stale node cannot reach the primary");
-            exemptions.AllowTwoWriters();
+            truth.Mark(primary, Circumstance.UndetectableRollback);
         }
 
-        if (commits.Forget(ack => !node.Server.Contains(ack) && !reachable.Any(peer => peer.Server.Contains(ack))))
-        {
-            cluster.World.Count("undetectable: a stale node cannot reach newer data");
-        }
+        truth.MarkCommits(Circumstance.UndetectableRollback, ack =>
+            !node.Server.Contains(ack) && !reachable.Any(peer => peer.Server.Contains(ack))
+        );
     }
 
     private bool HasLastSync(NodeRecord record) =>
@@ -135,12 +126,11 @@ internal sealed class UndetectableRollbacks(
         return known.IsKnownRecordEnd && end.Timeline <= status.Timeline && end.Lsn < known;
     }
 
-    private void ForgetLostCommits(SimNode node, SimDirectory before, string coverageCounter)
+    private void MarkLostCommits(SimNode node, SimDirectory before)
     {
         var mayWin = commits.LastSync is not { } sync || sync.Leader == node.Name || sync.Standbys.Contains(node.Name);
-        if (mayWin && commits.Forget(ack => before.Contains(ack) && !node.Server.Contains(ack)))
-        {
-            cluster.World.Count(coverageCounter);
-        }
+        truth.MarkCommits(Circumstance.UndetectableRevert, ack =>
+            mayWin && before.Contains(ack) && !node.Server.Contains(ack)
+        );
     }
 }

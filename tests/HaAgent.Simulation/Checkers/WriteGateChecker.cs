@@ -16,7 +16,8 @@ namespace HaAgent.Simulation.Checkers;
 /// </remarks>
 internal sealed class WriteGateChecker(
     SimCluster cluster,
-    InvariantExemptions exemptions,
+    GroundTruth truth,
+    InvariantJudge judge,
     PeerReachability reachability,
     FailoverRequestTracker failovers,
     ElectionChecker elections
@@ -78,9 +79,7 @@ internal sealed class WriteGateChecker(
     /// <summary>Called when the node's agent decides to promote its server or to start it as primary.</summary>
     public void OnDecidedToBecomePrimary(SimNode node, NodeStatus status, bool isPromotion)
     {
-        _samples[node].Finding = null;
-        var isPaused = status.IsPaused || exemptions.IsPaused;
-        if (node.Server.Directory.Branch is null || isPaused || failovers.IsForced(node))
+        if (node.Server.Directory.Branch is null)
         {
             return;
         }
@@ -90,30 +89,40 @@ internal sealed class WriteGateChecker(
             .GetReachablePeers(node)
             .Where(peer => peer.Server.Directory.SystemIdentifier == node.Server.Directory.SystemIdentifier)
             .ToArray();
-        _samples[node].Finding = CheckOtherPrimary(peers)
-            ?? CheckIncomingWal(node)
-            ?? CheckNodeRecord(node)
+        _samples[node].OtherPrimary = CheckOtherPrimary(peers) ?? CheckIncomingWal(node) ?? CheckLastLeader(node);
+        _samples[node].OutdatedData = CheckNodeRecord(node)
             ?? CheckStatusKey(node, status.Cluster?.Status ?? ClusterStatus.Empty, isPromotion)
             ?? CheckPeerPositions(node, peers, isPromotion);
     }
 
     public void OnBecameWritable(SimNode node)
     {
-        if (_samples[node].Finding is { } finding && !exemptions.IsPaused)
+        var samples = _samples[node];
+        if (samples.OtherPrimary is { } otherPrimary)
         {
-            cluster.Violations.Add("gate", $"{node} became writable although {finding}");
+            cluster.Violations.Add("gate", $"{node} became writable although {otherPrimary}");
         }
 
-        _samples[node].Finding = null;
+        if (samples.OutdatedData is { } outdated)
+        {
+            judge.Report(new("gate", Symptom.OutdatedData, node, $"{node} became writable although {outdated}"));
+        }
+
+        samples.OtherPrimary = samples.OutdatedData = null;
         _lastPrimaryBranch = node.Server.Directory.Branch;
     }
 
     private string? CheckOtherPrimary(SimNode[] peers) =>
         Array.Find(peers, IsSteadyPrimary) is { } primary ? $"{primary} was primary and reachable" : null;
 
+    private string? CheckLastLeader(SimNode node) =>
+        reachability.FindQueryableLastLeader(node) is { } leader && IsSteadyPrimary(leader)
+            ? $"the server of {leader} responded as a primary"
+            : null;
+
     private bool IsSteadyPrimary(SimNode node) =>
         node.Server.IsWritable
-        && !exemptions.IsDeposed(node)
+        && !truth.IsDeposed(node)
         && Now - _samples[node].NotWritableAt >= PeerReachability.StabilityWindow;
 
     private string? CheckIncomingWal(SimNode node)
@@ -215,7 +224,10 @@ internal sealed class WriteGateChecker(
 
         public (WalBranch Branch, Lsn End)? PreviousPosition { get; set; }
 
-        /// <summary>Why the last decision to become writable was unsafe, or null if it was safe.</summary>
-        public string? Finding { get; set; }
+        /// <summary>The evidence of another primary at the last decision to become writable, or null.</summary>
+        public string? OtherPrimary { get; set; }
+
+        /// <summary>The evidence of missing WAL at that decision, or null.</summary>
+        public string? OutdatedData { get; set; }
     }
 }

@@ -8,23 +8,22 @@ namespace HaAgent.Simulation.Checkers;
 /// believe that it had lost an election while the other members see it as the winner. Reporting an unknown outcome is
 /// always allowed.
 /// </summary>
-internal sealed class WriteOutcomeChecker(SimCluster cluster)
+internal sealed class WriteOutcomeChecker(SimCluster cluster, InvariantJudge judge)
 {
     public void OnWriteRefused(SimNode node, string key, bool isDelete, TrackedDcsCall call)
     {
         cluster.World.Count("refused writes checked");
-        if (call.Revision == 0 || cluster.Etcd.WasRolledBack)
+        if (call.Revision == 0)
         {
-            return; // Revisions restart after a rollback, so they cannot be compared.
+            return;
         }
 
         var current = cluster.Etcd.Find(SimCluster.Prefix + key);
         if (isDelete ? current is null : current?.ModRevision == call.Revision)
         {
-            cluster.Violations.Add(
-                "write-outcome",
-                $"the write of {key} by {node} was reported as refused, but took effect at revision {call.Revision}"
-            );
+            var message =
+                $"the write of {key} by {node} was reported as refused, but took effect at revision {call.Revision}";
+            judge.Report(new("write-outcome", Symptom.WrongWriteOutcome, node, message));
         }
     }
 }

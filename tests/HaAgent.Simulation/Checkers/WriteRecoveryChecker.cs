@@ -1,3 +1,4 @@
+using HaAgent.Guard.Deadlines;
 using HaAgent.Model.Values;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Postgres;
@@ -97,7 +98,7 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
 
         _wasStartBlocked |=
             cluster.LeaderNode is { Server: { Faults.IsDiskHung: true, HasProcesses: false } } leader
-            && leader.Agent?.StatusCache.Latest?.View?.Job is { Spec.MakesWritable: true };
+            && leader.Guard.State != DeadlineState.Disarmed;
         var candidate = FindCandidate();
         _waited = candidate is null ? TimeSpan.Zero : _waited + elapsed;
         if (_waited > Bound)

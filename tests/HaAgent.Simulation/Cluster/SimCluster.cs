@@ -3,6 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using HaAgent.Core.Node;
 using HaAgent.Core.State.Requests;
+using HaAgent.Dcs.Records;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;
@@ -161,8 +162,22 @@ internal sealed class SimCluster
     /// <summary><c>maximum_lag_on_failover</c> in bytes.</summary>
     public long MaximumLag => Plan.MaximumLag;
 
-    /// <summary>True if there has been no leader yet, or if the <c>/initialize</c> key is missing or empty.</summary>
-    public bool IsBootstrapping => Etcd.Find(Prefix + "initialize") is null or { Value: "" } || !_hasHadLeader;
+    /// <summary>True if there has been a leader, and <c>/initialize</c> has a value.</summary>
+    public bool IsInitialized => _hasHadLeader && Etcd.Find(Prefix + "initialize") is { Value: not "" };
+
+    /// <summary>Returns whether the node's server belongs to a bootstrap that has not finished.</summary>
+    public bool IsBootstrapping(SimNode node) => !_hasHadLeader || node.Server.Directory.HasCreationMarker;
+
+    /// <summary>Returns the committed contents of the DCS.</summary>
+    public ClusterState ReadDcs()
+    {
+        var paths = Etcd
+            .Keyspace.Keys.Select(key => key.Key.ToStringUtf8())
+            .Where(path => path.StartsWith(Prefix, StringComparison.Ordinal));
+        return ClusterStateParser.Parse([
+            .. paths.Select(path => Etcd.Find(path)! with { Name = path[Prefix.Length..] }),
+        ]);
+    }
 
     /// <summary>Returns whether <c>/failsafe</c> lists the node, or null if that key does not exist.</summary>
     public bool? IsListedInFailsafeKey(SimNode node)
@@ -269,9 +284,6 @@ internal sealed class SimCluster
 
     /// <summary>The largest <c>ttl</c> that has been in effect, in seconds. No lease lasts longer.</summary>
     public int LongestTtl { get; private set; }
-
-    /// <summary>True once an operator has written the leader key directly.</summary>
-    public bool WasLeaderKeySetManually { get; set; }
 
     /// <summary>The requests that the operator has sent, with the agents that received them.</summary>
     public IReadOnlyList<(SimAgent Agent, PendingRequest Pending)> Requests => _requests;
@@ -388,15 +400,9 @@ internal sealed class SimCluster
 
     public void ChangeSynchronousMode((string Mode, bool IsStrict, int Nodes) settings)
     {
-        WasSynchronousModeDisabled |= settings.Mode == "off";
         Synchronous = settings;
         PutConfig(_isPauseRequested);
     }
-
-    /// <summary>
-    /// True if synchronous mode was ever turned off. The loss of commits (invariant S4) is then not checked.
-    /// </summary>
-    public bool WasSynchronousModeDisabled { get; private set; }
 
     internal void OnLoopStepped(SimNode node) => LoopStepped?.Invoke(node);
 

@@ -163,6 +163,15 @@ internal sealed class SimNode
         Agent?.RequestShutdown();
     }
 
+    /// <summary>
+    /// Starts the agent, as <c>systemctl start</c> does: after its exit if it is still shutting down.
+    /// </summary>
+    public void StartService()
+    {
+        IsRestartDisabled = false;
+        StartAgent();
+    }
+
     /// <summary>Cuts the power. All processes die, and data that was not flushed to disk is lost.</summary>
     public void PowerOff()
     {

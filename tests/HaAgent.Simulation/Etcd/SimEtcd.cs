@@ -123,7 +123,7 @@ internal sealed class SimEtcd
     /// <summary>
     /// Raised when a deposed Raft leader revokes leases that may have been renewed through the new leader.
     /// </summary>
-    public event Action? DeposedLeaderRevokedLeases;
+    public event Action<IReadOnlyCollection<long>>? DeposedLeaderRevokedLeases;
 
     /// <summary>Returns the URL at which a member serves clients.</summary>
     /// <param name="member">The zero-based index of the member.</param>
@@ -259,10 +259,10 @@ internal sealed class SimEtcd
         }
     }
 
-    internal void OnDeposedLeaderRevokedLeases()
+    internal void OnDeposedLeaderRevokedLeases(IReadOnlyCollection<long> leases)
     {
         World.Count("leases revoked by a deposed leader");
-        DeposedLeaderRevokedLeases?.Invoke();
+        DeposedLeaderRevokedLeases?.Invoke(leases);
     }
 
     internal void OnLeaseRenewed(SimEtcdMember member, long lease)

@@ -95,7 +95,7 @@ internal sealed class SimLessor(SimEtcdMember self, SimEtcd cluster, SimRandom r
         {
             if (!self.Raft.IsLeader)
             {
-                cluster.OnDeposedLeaderRevokedLeases();
+                cluster.OnDeposedLeaderRevokedLeases(_expired);
             }
 
             foreach (var lease in _expired)

@@ -148,7 +148,6 @@ internal static class EtcdFaults
     private static ActiveFault RefuseWrites(FaultContext context)
     {
         var duration = context.PickOutageDuration();
-        context.Exemptions.Extend(duration); // The agents cannot repair a rollback while etcd refuses writes.
         context.Etcd.RefusesWrites = true;
         context.RecordHit("etcd refuses writes");
         return new("out of space", duration, () => context.Etcd.RefusesWrites = false);
@@ -195,7 +194,6 @@ internal static class EtcdFaults
             return DestroySession(context, consul, context.Cluster.Leader);
         }
 
-        context.Exemptions.AllowTwoWriters();
         context.Etcd.Faults.RevokeLeaseEarly(SimCluster.Prefix + "leader");
         context.RecordHit("lease revoked early");
         return new("the leader's", TimeSpan.Zero);
@@ -203,7 +201,6 @@ internal static class EtcdFaults
 
     /// <summary>
     /// Destroys the leader's session, in most cases by stopping its Consul agent, so that the leader cannot notice it.
-    /// Unlike on etcd, there must still be only one writer.
     /// </summary>
     private static ActiveFault DestroySession(FaultContext context, SimConsul consul, string leader)
     {

@@ -25,16 +25,10 @@ internal sealed record FaultKind(string Name, int Weight, Func<FaultContext, Act
 }
 
 /// <summary>Gives a fault access to the cluster and to the random stream that selects its targets.</summary>
-internal sealed class FaultContext(
-    SimCluster cluster,
-    SimRandom random,
-    Checkers.InvariantExemptions exemptions,
-    Action<string> recordHit
-)
+internal sealed class FaultContext(SimCluster cluster, SimRandom random, Action<string> recordHit)
 {
     public SimCluster Cluster { get; } = cluster;
     public SimRandom Random { get; } = random;
-    public Checkers.InvariantExemptions Exemptions { get; } = exemptions;
     public SimWorld World => Cluster.World;
     public required SnapshotScheduler Snapshots { get; init; }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Faults;
@@ -25,6 +26,8 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
         .. RollbackFaults.All,
         .. ServiceFaults.All,
         FailedReadings.Kind,
+        .. EvidenceFaults.All,
+        .. TakeoverFaults.All,
     ];
 
     /// <summary>Returns true if the seed's history includes rollback faults.</summary>
@@ -48,6 +51,16 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
             plan = plan.WithFaults(ServiceFaults.All, SimRandom.Create(seed, "service faults"), from, to);
         }
 
+        if (SimRandom.Create(seed, "has evidence faults").NextBool(0.12))
+        {
+            plan = plan.WithFaults(EvidenceFaults.All, SimRandom.Create(seed, "evidence faults"), from, to);
+        }
+
+        if (ClusterPlan.FromSeed(seed).CanTakeOverEarly && SimRandom.Create(seed, "has takeover faults").NextBool(0.5))
+        {
+            plan = plan.WithFaults(TakeoverFaults.All, SimRandom.Create(seed, "takeover faults"), from, to);
+        }
+
         if (HasRollbacks(seed))
         {
             plan = plan.WithFaults(RollbackFaults.All, SimRandom.Create(seed, "rollbacks"), from, to);
@@ -57,7 +70,7 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
     }
 
     /// <summary>
-    /// Adds faults of the given kinds. Ordinary faults often suspend the invariants that these kinds test, so half of
+    /// Adds faults of the given kinds. Ordinary faults often prevent the situations that these kinds test, so half of
     /// the plans drop most or all of the ordinary faults.
     /// </summary>
     private FaultPlan WithFaults(ImmutableArray<FaultKind> kinds, SimRandom random, TimeSpan from, TimeSpan to)

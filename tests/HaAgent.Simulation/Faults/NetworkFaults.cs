@@ -112,17 +112,18 @@ internal static class NetworkFaults
     private static ActiveFault Isolate(FaultContext context)
     {
         var node = context.PickNode();
+        return CutNodeLinks(context, node, "server isolated", GetAllLinks(context, node));
+    }
+
+    /// <summary>Returns the links between a node and all other servers and etcd members.</summary>
+    public static List<(string From, string To)> GetAllLinks(FaultContext context, SimNode node)
+    {
         var others = context
             .Cluster.Nodes.Select(other => other.Name)
             .Concat(context.Cluster.EtcdHosts.Select(host => host.Name))
             .Where(name => name != node.Name)
             .Distinct();
-        return CutNodeLinks(
-            context,
-            node,
-            "server isolated",
-            [.. others.SelectMany(other => new[] { (node.Name, other), (other, node.Name) })]
-        );
+        return [.. others.SelectMany(other => new[] { (node.Name, other), (other, node.Name) })];
     }
 
     private static ActiveFault CutClients(FaultContext context)
@@ -205,7 +206,7 @@ internal static class NetworkFaults
         return CutLinks(context, $"{node}", links, duration);
     }
 
-    private static ActiveFault CutLinks(
+    public static ActiveFault CutLinks(
         FaultContext context,
         string target,
         List<(string From, string To)> links,

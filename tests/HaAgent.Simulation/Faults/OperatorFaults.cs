@@ -202,14 +202,9 @@ internal static class OperatorFaults
 
     private static ActiveFault Pause(FaultContext context)
     {
-        context.Exemptions.BeginPause();
         context.Cluster.PutConfig(pause: true);
         context.RecordHit("pause and resume");
-        return new("", context.Random.Seconds(5, 60), () =>
-        {
-            context.Cluster.PutConfig(pause: false);
-            context.Exemptions.EndPause();
-        });
+        return new("", context.Random.Seconds(5, 60), () => context.Cluster.PutConfig(pause: false));
     }
 
     private static ActiveFault? DeleteLeaderKey(FaultContext context)
@@ -219,7 +214,6 @@ internal static class OperatorFaults
             return null;
         }
 
-        context.Exemptions.OnLeaderKeyEdit();
         context.Etcd.Faults.Delete(SimCluster.Prefix + "leader");
         context.RecordHit("leader key deleted manually");
         return new("", TimeSpan.Zero);
@@ -227,15 +221,12 @@ internal static class OperatorFaults
 
     private static ActiveFault PutLeaderKey(FaultContext context)
     {
-        context.Exemptions.OnLeaderKeyEdit();
         var name = context.Random.Pick(context.Cluster.Nodes).Name;
         context.Etcd.Faults.Put(SimCluster.Prefix + "leader", name);
-        context.Cluster.WasLeaderKeySetManually = true;
         context.RecordHit("leader key put manually");
         return new($"{name}, without a lease", context.Random.Seconds(5, 30), () =>
         {
             // The operator does not wait for the members to delete the key.
-            context.Exemptions.OnLeaderKeyEdit();
             if (context.Etcd.GetLeaderLeaseId(SimCluster.Prefix) == 0)
             {
                 context.Etcd.Faults.Delete(SimCluster.Prefix + "leader");

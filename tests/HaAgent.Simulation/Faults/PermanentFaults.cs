@@ -112,7 +112,6 @@ internal static class PermanentFaults
 
     private static void EmptyLeaderKey(FaultContext context, SimNode _)
     {
-        context.Exemptions.OnLeaderKeyEdit();
         context.Etcd.Faults.Put(SimCluster.Prefix + "leader", "");
     }
 

@@ -36,6 +36,12 @@ internal sealed class SimServerFaults(SimRandom random)
     /// <summary>True until the agent writes the password file again. The walreceiver cannot log in meanwhile.</summary>
     public bool IsPassFileLost { get; set; }
 
+    /// <summary>While true, the agent's status query returns an error. Clients are not affected.</summary>
+    public bool DoesStatusQueryFail { get; set; }
+
+    /// <summary>While true, the other members' agents cannot log in. Replication is not affected.</summary>
+    public bool DoRemoteQueriesFail { get; set; }
+
     public bool FailNextBackup { get; set; }
     public bool FailNextRewind { get; set; }
 

@@ -33,7 +33,9 @@ internal sealed class SimProbe(SimAdapterContext context)
 
     /// <summary>Runs the query without advancing time. Returns null if the server cannot respond immediately.</summary>
     public SqlReading? TryQueryImmediately(SimServerInstance instance) =>
-        instance.CanServeNewConnections ? KeepHighestTimeline(SimProbeQuery.Read(instance, context.Now)) : null;
+        instance is { CanServeNewConnections: true, Server.Faults.DoesStatusQueryFail: false }
+            ? KeepHighestTimeline(SimProbeQuery.Read(instance, context.Now))
+            : null;
 
     private SqlReading.Answered KeepHighestTimeline(SqlReading.Answered reading)
     {
@@ -120,6 +122,12 @@ internal sealed class SimProbe(SimAdapterContext context)
                 ReturnToAgent(() =>
                     Complete(new SqlReading.Unknown("57P01: terminating connection"), disconnect: true)
                 );
+                return;
+            }
+
+            if (instance.Server.Faults.DoesStatusQueryFail)
+            {
+                ReturnToAgent(() => Complete(new SqlReading.Unknown("53200: out of memory"), disconnect: true));
                 return;
             }
 

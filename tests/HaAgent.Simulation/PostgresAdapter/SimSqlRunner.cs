@@ -42,6 +42,11 @@ internal sealed class SimSqlRunner(SimAdapterContext context)
             return "the connection timed out";
         }
 
+        if (remote is { Instance: not null, Faults.DoRemoteQueriesFail: true })
+        {
+            return "53300: too many connections";
+        }
+
         return remote.Instance is not { } instance
             ? "connection refused"
             : await RunAsync(

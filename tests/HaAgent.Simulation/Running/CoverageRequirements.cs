@@ -14,6 +14,9 @@ internal static class CoverageRequirements
 {
     private const int MinPerDecisionKind = 15;
 
+    /// <summary>A history that ends without a member that may lead does not test invariant L2.</summary>
+    private const int MaxWithoutCandidate = 200;
+
     private static readonly (string Counter, int Minimum)[] Events =
     [
         ("leader changes", 1500),
@@ -40,16 +43,6 @@ internal static class CoverageRequirements
         .. Enum.GetValues<SimBackend>().Select(backend => ($"operation on {backend}", 8)),
     ];
 
-    /// <summary>Upper limits for the exemptions from invariants. Frequent exemptions could hide bugs.</summary>
-    private static readonly (string CounterPrefix, int Maximum)[] ExemptionLimits =
-    [
-        (ConvergenceChecker.OperatorNeeded, 40),
-        (ConvergenceChecker.ReinitNeeded, 120),
-        (RecoveryOperator.CoveragePrefix, 80),
-        ("undetectable", 250),
-        (WriteRecoveryChecker.NoCandidate, 200),
-    ];
-
     /// <summary>Writes the coverage report, in which "!!" marks each unmet requirement.</summary>
     /// <returns>True if all requirements are met.</returns>
     public static bool Check(HistoryBatch batch, TextWriter output)
@@ -57,8 +50,8 @@ internal static class CoverageRequirements
         output.WriteLine("coverage:");
         var isCovered = CheckMinimums(batch, output);
         isCovered &= CheckDecisionsAreListed(batch, output);
-        isCovered &= CheckExemptionLimits(batch, output);
-        foreach (var (counter, count) in batch.Coverage.Where(pair => !IsFaultOrCommonDecision(pair.Key)))
+        isCovered &= CheckHistoriesWithoutCandidate(batch, output);
+        foreach (var (counter, count) in batch.Coverage.Where(pair => !IsListedElsewhere(pair.Key)))
         {
             output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"     {counter, -44} {count, 8}"));
         }
@@ -102,21 +95,14 @@ internal static class CoverageRequirements
         return unlisted.Count == 0;
     }
 
-    private static bool CheckExemptionLimits(HistoryBatch batch, TextWriter output)
+    private static bool CheckHistoriesWithoutCandidate(HistoryBatch batch, TextWriter output)
     {
         var scale = batch.CompletedCount / 1000.0;
-        var areAllMet = true;
-        foreach (var (prefix, maximum) in ExemptionLimits)
-        {
-            var count = batch
-                .Coverage.Where(pair => pair.Key.StartsWith(prefix, StringComparison.Ordinal))
-                .Sum(pair => pair.Value);
-            var isMet = count <= maximum * Math.Max(1, scale);
-            areAllMet &= isMet;
-            output.WriteLine($"{FormatCounter(isMet, prefix, count, scale)}, at most {maximum})");
-        }
-
-        return areAllMet;
+        const string Counter = WriteRecoveryChecker.NoCandidate;
+        var count = batch.Coverage.GetValueOrDefault(Counter);
+        var isMet = count <= MaxWithoutCandidate * Math.Max(1, scale);
+        output.WriteLine($"{FormatCounter(isMet, Counter, count, scale)}, at most {MaxWithoutCandidate})");
+        return isMet;
     }
 
     private static string FormatCounter(bool isMet, string counter, long count, double scale) =>
@@ -125,7 +111,8 @@ internal static class CoverageRequirements
             $"  {(isMet ? "  " : "!!")} {counter, -44} {count, 8} (per 1,000: {count / scale, 8:0}"
         );
 
-    private static bool IsFaultOrCommonDecision(string counter) =>
+    private static bool IsListedElsewhere(string counter) =>
         counter.StartsWith("fault ", StringComparison.Ordinal)
+        || counter.StartsWith(Excuse.CounterPrefix, StringComparison.Ordinal)
         || DecisionCatalog.Common.Any(kind => counter == DecisionKind.CoveragePrefix + kind);
 }

@@ -40,6 +40,7 @@ internal sealed class InvariantMonitor
     private readonly TimelineUniquenessChecker _timelines;
     private readonly ReplicaDivergenceChecker _replicaDivergence;
     private readonly LogicalSlotChecker _logicalSlot;
+    private readonly SlotLossChecker _slotLoss;
     private readonly BusyLoopChecker _busyLoops;
     private readonly CallbackChecker _callbacks;
     private readonly PrePromoteChecker _prePromote;
@@ -60,36 +61,40 @@ internal sealed class InvariantMonitor
     {
         _cluster = cluster;
         _client = new(cluster);
-        Exemptions = new(cluster);
-        _singleWriter = new(cluster, Exemptions);
-        _takeovers = new(cluster, Exemptions);
-        _leases = new(cluster, Exemptions);
-        _guardProtocol = new(cluster, Exemptions);
-        _failsafePromises = new(cluster, Exemptions);
-        _promotions = new(cluster, Exemptions, _failsafePromises);
-        _dataRemoval = new(cluster);
-        _handovers = new(cluster, Exemptions);
         _failovers = new(cluster);
-        _synchronous = new(cluster, Exemptions, _failovers);
-        _elections = new(cluster, Exemptions);
-        _writeOutcomes = new(cluster);
-        _timelines = new(cluster);
-        _replicaDivergence = new(cluster, Exemptions);
+        Truth = new(cluster, _failovers);
+        Judge = new(cluster, Truth);
+        _singleWriter = new(cluster, Judge);
+        _takeovers = new(cluster, Truth, Judge);
+        _leases = new(cluster, Judge);
+        _guardProtocol = new(cluster, Truth, Judge);
+        _failsafePromises = new(cluster, Judge);
+        _promotions = new(cluster, Judge, _failsafePromises);
+        _dataRemoval = new(cluster);
+        _handovers = new(cluster, Judge);
+        _synchronous = new(cluster, Truth, Judge);
+        _elections = new(cluster, Judge);
+        _writeOutcomes = new(cluster, Judge);
+        _timelines = new(cluster, Judge);
+        _replicaDivergence = new(cluster);
         _logicalSlot = new(cluster);
+        _slotLoss = new(cluster, Judge, _elections);
         _busyLoops = new(cluster);
         _callbacks = new(cluster);
         _prePromote = new(cluster);
-        _failsafeAvailability = new(cluster, Exemptions);
+        _failsafeAvailability = new(cluster, Judge);
         _reachability = new(cluster);
-        _gate = new(cluster, Exemptions, _reachability, _failovers, _elections);
-        _undetectableRollbacks = new(cluster, Exemptions, _reachability, _synchronous);
+        _gate = new(cluster, Truth, Judge, _reachability, _failovers, _elections);
+        _undetectableRollbacks = new(cluster, Truth, _reachability, _synchronous);
         _newerHistory = new(cluster);
-        Convergence = new(cluster);
-        Availability = new(cluster, Exemptions);
+        Convergence = new(cluster, Judge);
+        Availability = new(cluster, Judge);
         WriteRecovery = new(cluster);
     }
 
-    public InvariantExemptions Exemptions { get; }
+    public GroundTruth Truth { get; }
+
+    public InvariantJudge Judge { get; }
     public ConvergenceChecker Convergence { get; }
     public AvailabilityChecker Availability { get; }
 
@@ -99,6 +104,8 @@ internal sealed class InvariantMonitor
 
     public void Start()
     {
+        Truth.Start();
+        _client.AboutToWrite += Truth.Sample;
         _client.AboutToWrite += _singleWriter.Check;
         _client.AboutToWrite += _dataRemoval.Sample;
         _client.AboutToWrite += Availability.Sample;
@@ -107,6 +114,7 @@ internal sealed class InvariantMonitor
         _client.AboutToWrite += _replicaDivergence.Sample;
         _client.AboutToWrite += _timelines.Sample;
         _client.AboutToWrite += _logicalSlot.Consume;
+        _client.AboutToWrite += _slotLoss.Sample;
         _client.AboutToWrite += _failsafeAvailability.Sample;
         _cluster.EventApplied += _failsafePromises.OnEventApplied;
         _cluster.EventApplied += _failsafeAvailability.OnEventApplied;
@@ -118,7 +126,6 @@ internal sealed class InvariantMonitor
             }
         };
         _cluster.Etcd.KeyChanged += OnKeyChanged;
-        _cluster.Etcd.DeposedLeaderRevokedLeases += Exemptions.AllowTwoWriters;
         _cluster.Etcd.Faults.ReplyLost += lost =>
             Count(lost.WasApplied ? "fault reply lost" : "reply lost, nothing applied");
         _cluster.WriteRefused += _writeOutcomes.OnWriteRefused;
@@ -213,7 +220,13 @@ internal sealed class InvariantMonitor
             _cluster.Violations.Add("generation", $"{node} became writable with the data of an undone cutover");
         }
 
+        if (_failovers.IsForced(node))
+        {
+            Truth.OnChosenByOperator(node);
+        }
+
         WriteRecovery.RecordPrimary();
+        _slotLoss.OnBecameWritable();
         _promotions.OnBecameWritable(node);
         _elections.OnBecameWritable(node);
         _guardProtocol.OnBecameWritable(node);
@@ -231,12 +244,13 @@ internal sealed class InvariantMonitor
 
     private void OnPromoteIssued(SimServer server, string originator)
     {
+        var node = GetNode(server);
         if (originator != AgentOriginator)
         {
+            Truth.OnChosenByOperator(node);
             return;
         }
 
-        var node = GetNode(server);
         _promotedAt[node] = _cluster.World.Time.Now;
         _promotions.OnPromoteIssued(node);
         _prePromote.OnPromoteIssued(node);
@@ -248,7 +262,6 @@ internal sealed class InvariantMonitor
         _client.AboutToWrite += _reachability.Sample;
         _client.AboutToWrite += _gate.Sample;
         _client.AboutToWrite += _undetectableRollbacks.Sample;
-        _cluster.Etcd.RollingBack += _ => Exemptions.OnDcsRollback();
         _cluster.Etcd.RollingBack += _undetectableRollbacks.OnDcsRollingBack;
         _cluster.WholeDiskReverted += _undetectableRollbacks.OnWholeDiskReverted;
         _cluster.IterationCompleted += (_, status) => _reachability.OnIterationCompleted(status);
@@ -305,6 +318,11 @@ internal sealed class InvariantMonitor
         }
 
         var before = change.Before?.Value.ToStringUtf8() ?? "";
+        if (_cluster.Find(before) is { } former && _cluster.Leader != before)
+        {
+            _slotLoss.OnLockLost(former);
+        }
+
         if (change.After?.Value.ToStringUtf8() is not { Length: > 0 } holder)
         {
             _didLastLockExpire = change.Cause.Kind == KeyChangeCause.LeaseExpiry;
@@ -326,13 +344,9 @@ internal sealed class InvariantMonitor
         _failovers.OnLockAcquired();
         WriteRecovery.OnLockAcquired(holder);
         _gate.OnLockAcquired(holder);
-        _singleWriter.OnLockAcquired(holder);
         if (_cluster.Find(holder) is { } node && change.Cause.Kind == KeyChangeCause.Client)
         {
-            _prePromote.OnLockAcquired(node);
-            _handovers.OnLockAcquired(node, ReadLeaderLsn());
-            _elections.OnLockAcquired(node);
-            _synchronous.OnLockAcquired(node);
+            OnLockAcquired(node, wasFree: change.Before is null);
         }
 
         if (holder != _lastLeader)
@@ -345,6 +359,28 @@ internal sealed class InvariantMonitor
         }
 
         _lastLeader = holder;
+    }
+
+    private void OnLockAcquired(SimNode node, bool wasFree)
+    {
+        _singleWriter.OnLockAcquired(node);
+        _prePromote.OnLockAcquired(node);
+        if (_failovers.IsForced(node))
+        {
+            Truth.OnChosenByOperator(node);
+        }
+
+        // The agent's reason can only add a check: the candidate of a switchover may have had to win an election.
+        var isNewStandby = node is { Server.Instance.IsInRecovery: true } && node.Name != _lastLeader;
+        var isElection = wasFree && isNewStandby && !_failovers.IsCandidate(node);
+        if (isElection || node.LastReason == ElectionChecker.ElectionReason)
+        {
+            Truth.OnElected(node);
+            _handovers.OnElected(node, ReadLeaderLsn());
+            _elections.OnElected(node);
+            _synchronous.OnElected(node);
+            _slotLoss.OnElected(node);
+        }
     }
 
     private void OnIterationCompleted(SimNode node, ReasonId reason)

@@ -66,8 +66,7 @@ internal sealed class MaintenancePhase(FaultContext context)
             node.LoseDirectory();
         }
 
-        // The exemptions after a DCS rollback must end first, so that L3 protects the new primary.
-        yield return new(() => !context.Exemptions.IsLockUnreliable, RecoveryTimeout);
+        yield return PhaseWait.For(TimeSpan.FromSeconds(Cluster.LongestTtl + 10));
         yield return StartAgents();
     }
 
@@ -86,7 +85,6 @@ internal sealed class MaintenancePhase(FaultContext context)
 
     private IEnumerable<PhaseWait> WipeDuringPause()
     {
-        context.Exemptions.BeginPause();
         Cluster.PutConfig(pause: true);
         yield return PhaseWait.For(StepTimeout);
         foreach (var node in Cluster.Nodes)
@@ -101,8 +99,7 @@ internal sealed class MaintenancePhase(FaultContext context)
             "the DCS shows the pause, so that it can be ended"
         );
         Cluster.PutConfig(pause: false);
-        context.Exemptions.EndPause();
-        yield return new(() => !context.Exemptions.IsLockUnreliable, RecoveryTimeout);
+        yield return PhaseWait.For(TimeSpan.FromSeconds(Cluster.LongestTtl + 10));
     }
 
     /// <summary>A switchover needs a synchronous standby, which the sites may not allow for this leader.</summary>

@@ -6,7 +6,7 @@ using HaAgent.Simulation.Faults;
 
 namespace HaAgent.Simulation.Running;
 
-/// <summary>Runs a random operation under random faults. It must succeed or be rolled back.</summary>
+/// <summary>Runs a random operation under random faults. It must end, and without a fault it must succeed.</summary>
 /// <param name="inject">Starts a fault, which ends by itself.</param>
 internal sealed class OperationPhase(FaultContext context, Action<FaultKind> inject)
 {
@@ -53,7 +53,8 @@ internal sealed class OperationPhase(FaultContext context, Action<FaultKind> inj
         yield return PhaseWait.For(TimeSpan.FromSeconds(2));
         yield return Request(cluster => OperationTransitions.Start(cluster, request, Cluster.Nodes[0].Agent!.UtcNow));
 
-        for (var count = context.Random.Pick([0, 1, 1, 2]); count > 0; count--)
+        var faultCount = context.Random.Pick([0, 1, 1, 2]);
+        for (var i = 0; i < faultCount; i++)
         {
             yield return PhaseWait.For(context.Random.Seconds(0, 12));
             var name = context.Random.Pick(FaultNames);
@@ -61,6 +62,15 @@ internal sealed class OperationPhase(FaultContext context, Action<FaultKind> inj
         }
 
         yield return WaitForEnd();
+        if (faultCount == 0)
+        {
+            yield return new(
+                () => Operation!.State == OperationState.Succeeded,
+                TimeSpan.Zero,
+                "the operation succeeds without a fault"
+            );
+        }
+
         for (var resumes = 0; resumes < MaxResumes && Operation!.CanContinue; resumes++)
         {
             yield return PhaseWait.For(TimeSpan.FromMinutes(1));

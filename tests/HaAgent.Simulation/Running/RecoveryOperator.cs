@@ -1,5 +1,6 @@
 using HaAgent.Core.State.Requests;
 using HaAgent.Model.Values;
+using HaAgent.Simulation.Checkers;
 using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Running;
@@ -8,14 +9,11 @@ namespace HaAgent.Simulation.Running;
 /// Simulates an operator who follows the operations guide when the agents deliberately wait for manual intervention.
 /// </summary>
 /// <remarks>
-/// The operator acts only if the state of the data justifies the wait. An agent that waits without cause therefore
+/// The operator acts only if an agent reports the wait and an excuse justifies it. An agent that waits without cause
 /// still violates invariant L1 (the cluster recovers after the last fault).
 /// </remarks>
-internal sealed class RecoveryOperator(SimCluster cluster)
+internal sealed class RecoveryOperator(SimCluster cluster, InvariantJudge judge)
 {
-    /// <summary>The prefix of the coverage counters for the operator's actions.</summary>
-    public const string CoveragePrefix = "the operator acted";
-
     /// <summary>
     /// The operator tries several times, because a <c>pre_promote</c> script sometimes times out even without faults.
     /// </summary>
@@ -47,7 +45,10 @@ internal sealed class RecoveryOperator(SimCluster cluster)
 
     private bool TryReinitializeNewerNode(SimNode leader)
     {
-        var newer = cluster.Nodes.FirstOrDefault(node => ReportsNewerHistory(node) && HasDiverged(node, leader));
+        var newer = cluster.Nodes.FirstOrDefault(node =>
+            ReportsNewerHistory(node)
+            && judge.TryExcuse(new("L1", Symptom.WaitsForReinit, node, $"{node} does not follow {leader}"))
+        );
         if (newer is null || !_reinitialized.Add(newer))
         {
             return false;
@@ -61,22 +62,8 @@ internal sealed class RecoveryOperator(SimCluster cluster)
     private static bool ReportsNewerHistory(SimNode node) =>
         node.Agent?.StatusCache.Latest?.Problem?.Contains("newer than the leader", StringComparison.Ordinal) == true;
 
-    private static bool HasDiverged(SimNode node, SimNode leader)
-    {
-        if (
-            node.Server.Directory is not { Branch: { } branch } directory
-            || leader.Server.Directory.Branch is not { } leaderBranch
-        )
-        {
-            return false;
-        }
-
-        return !leaderBranch.Includes(branch, directory.Flushed, leader.Server.Directory.Flushed);
-    }
-
     private bool TryFailOver()
     {
-        var mayLackCommits = cluster.Etcd.WasRolledBack || cluster.Nodes.Any(node => node.Server.Directory.WasReplaced);
         var isReported = cluster.Nodes.Any(node =>
             node.Agent?.StatusCache.Latest is { IneligibilityReason: not null } or { Problem: not null }
         );
@@ -85,14 +72,18 @@ internal sealed class RecoveryOperator(SimCluster cluster)
                 node.Agent?.StatusCache.Latest is { Postgres.IsRunning: true, IneligibilityReason: null }
             )
             .ToList();
-        var isJustified = mayLackCommits && isReported;
-        if (_failovers == MaxFailovers || !isJustified || running.Count == 0)
+        if (_failovers == MaxFailovers || !isReported || running.Count == 0)
         {
             return false;
         }
 
         var highestPosition = running.Select(node => node.Server.Directory.WalEnd).Aggregate(WalPosition.Max);
         var candidate = running.First(node => node.Server.Directory.WalEnd == highestPosition);
+        if (!judge.TryExcuse(new("L1", Symptom.WaitsForFailover, candidate, $"{candidate} does not take over")))
+        {
+            return false;
+        }
+
         (_failovers, _leaderlessSince) = (_failovers + 1, null);
         RecordAction("failover", candidate);
         cluster.Failover(candidate);
@@ -102,6 +93,5 @@ internal sealed class RecoveryOperator(SimCluster cluster)
     private void RecordAction(string command, SimNode node)
     {
         cluster.World.Log.Write("operator", $"{command} {node}");
-        cluster.World.Count($"{CoveragePrefix}: {command}");
     }
 }

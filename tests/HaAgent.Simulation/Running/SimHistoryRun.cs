@@ -52,7 +52,7 @@ internal sealed class SimHistoryRun
         _random = World.CreateRandom("fault targets");
         _monitor = new(Cluster);
         _snapshots = new(Cluster);
-        _operator = new(Cluster);
+        _operator = new(Cluster, _monitor.Judge);
     }
 
     public SimWorld World { get; }
@@ -69,7 +69,7 @@ internal sealed class SimHistoryRun
         World.Time.Now > _monitor.Availability.StableFrom
         && _activeFaults.Count == 0
         && Cluster.IsHealthy
-        && !_monitor.Exemptions.IsLockUnreliable
+        && !_monitor.Truth.IsDcsRepairPending
         && Cluster.Timing.Ttl >= ClusterPlan.PatroniMinimumTtl;
 
     /// <summary>Runs the history to its end or to the first violation.</summary>
@@ -220,6 +220,7 @@ internal sealed class SimHistoryRun
             }
         }
 
+        problem = _monitor.Convergence.FindViolation();
         return true;
     }
 
@@ -246,7 +247,7 @@ internal sealed class SimHistoryRun
     }
 
     private FaultContext CreateContext(SimRandom random) =>
-        new(Cluster, random, _monitor.Exemptions, counter => World.Count($"fault {counter}"))
+        new(Cluster, random, counter => World.Count($"fault {counter}"))
         {
             Snapshots = _snapshots,
             InjectFollowUp = InjectFollowUp,

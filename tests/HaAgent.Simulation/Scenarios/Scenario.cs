@@ -5,11 +5,11 @@ namespace HaAgent.Simulation.Scenarios;
 /// <summary>A scripted failure scenario. docs/develop/simulation.md describes the language.</summary>
 /// <param name="Title">The first comment line.</param>
 /// <param name="Steps">
-/// The lines that start with <c>given</c>, <c>let</c>, <c>when</c> or <c>then</c>, with their line numbers.
+/// The lines that start with a keyword, such as <c>given</c> or <c>when</c>, with their line numbers.
 /// </param>
 internal sealed record Scenario(string Title, ImmutableArray<(int Line, string Text)> Steps)
 {
-    private static readonly string[] Keywords = ["given ", "let ", "when ", "then "];
+    private static readonly string[] Keywords = ["given ", "excuse ", "let ", "when ", "then "];
 
     /// <summary>
     /// Parses a scenario. A line that starts with <c>#</c> is a comment, and an indented line continues the previous

@@ -69,6 +69,9 @@ internal sealed partial class ScenarioRunner
             server.AreFilesUnreadable = true;
             server.IsUnidentifiable = true;
         }),
+        (@"(\w+)'s copy of the logical slot is dropped", (runner, groups) =>
+            runner.GetNode(groups[1].Value).Server.Directory.Slots.Remove(ClusterPlan.LogicalSlot)
+        ),
         (@"(\w+)'s tables cannot grow", (runner, groups) =>
             runner.GetNode(groups[1].Value).Server.Faults.IsDiskNearlyFull = true
         ),
@@ -102,7 +105,7 @@ internal sealed partial class ScenarioRunner
             runner.GetNode(groups[1].Value).Host.RefusesWalTransfer = true
         ),
         ("the leader key is emptied manually", (runner, _) =>
-            runner.EditLeaderKey(() => runner.Cluster.Etcd.Faults.Put(SimCluster.Prefix + "leader", ""))
+            runner.Cluster.Etcd.Faults.Put(SimCluster.Prefix + "leader", "")
         ),
         (@"(\w+)'s restore_command hangs", (runner, groups) =>
             runner.GetNode(groups[1].Value).Server.Faults.IsRestoreCommandHung = true
@@ -138,7 +141,7 @@ internal sealed partial class ScenarioRunner
             runner.WriteFailoverKey(runner.GetNode(groups[1].Value).Name, runner.GetNode(groups[2].Value).Name)
         ),
         ("the initialize key is deleted", (runner, _) =>
-            runner.RunWithTwoWritersAllowed(() => runner.Cluster.Etcd.Faults.Delete(SimCluster.Prefix + "initialize"))
+            runner.Cluster.Etcd.Faults.Delete(SimCluster.Prefix + "initialize")
         ),
         (@"a failover to (\w+) is written to the DCS", (runner, groups) =>
             runner.WriteFailoverKey("", runner.GetNode(groups[1].Value).Name)

@@ -142,9 +142,7 @@ internal sealed partial class ScenarioRunner
         (@"etcd refuses writes", (runner, _) => runner.Cluster.Etcd.RefusesWrites = true),
         (@"etcd accepts writes again", (runner, _) => runner.Cluster.Etcd.RefusesWrites = false),
         (@"the leader's lease is revoked early", (runner, _) =>
-            runner.RunWithTwoWritersAllowed(() =>
-                runner.Cluster.Etcd.Faults.RevokeLeaseEarly(SimCluster.Prefix + "leader")
-            )
+            runner.Cluster.Etcd.Faults.RevokeLeaseEarly(SimCluster.Prefix + "leader")
         ),
         ("the leader's session is destroyed", (runner, _) =>
             runner.Cluster.Etcd.Faults.RevokeLeaseEarly(SimCluster.Prefix + "leader")
@@ -174,12 +172,10 @@ internal sealed partial class ScenarioRunner
             )
         ),
         (@"the leader key is deleted manually", (runner, _) =>
-            runner.EditLeaderKey(() => runner.Cluster.Etcd.Faults.Delete(SimCluster.Prefix + "leader"))
+            runner.Cluster.Etcd.Faults.Delete(SimCluster.Prefix + "leader")
         ),
         (@"the leader key is set manually to (\w+)", (runner, groups) =>
-            runner.EditLeaderKey(() =>
-                runner.Cluster.Etcd.Faults.Put(SimCluster.Prefix + "leader", runner.GetNode(groups[1].Value).Name)
-            )
+            runner.Cluster.Etcd.Faults.Put(SimCluster.Prefix + "leader", runner.GetNode(groups[1].Value).Name)
         ),
         (@"an operator switches over", (runner, _) => runner.Cluster.Switchover(runner.Leader, candidate: null)),
         (@"an operator switches over to (\w+)", (runner, groups) =>
@@ -350,26 +346,6 @@ internal sealed partial class ScenarioRunner
         }
 
         Cluster.PutConfig(isPaused);
-        if (isPaused)
-        {
-            Monitor.Exemptions.BeginPause();
-        }
-        else
-        {
-            Monitor.Exemptions.EndPause();
-        }
-    }
-
-    private void RunWithTwoWritersAllowed(Action act)
-    {
-        Monitor.Exemptions.AllowTwoWriters();
-        act();
-    }
-
-    private void EditLeaderKey(Action edit)
-    {
-        Monitor.Exemptions.OnLeaderKeyEdit();
-        edit();
     }
 
     /// <summary>Runs an action once, when a response from etcd to this node is dropped.</summary>

@@ -74,6 +74,11 @@ internal sealed partial class ScenarioRunner
         {
             RunGiven(text[6..]);
         }
+        else if (text.StartsWith("excuse ", StringComparison.Ordinal))
+        {
+            var excuse = Excuses.All.FirstOrDefault(excuse => excuse.Name == text[7..]);
+            Monitor.Judge.Allowed.Add(excuse ?? throw new ScenarioException("unknown excuse"));
+        }
         else if (text.StartsWith("let ", StringComparison.Ordinal))
         {
             RunLet(text[4..]);
@@ -114,7 +119,10 @@ internal sealed partial class ScenarioRunner
             }
         };
         Cluster.Postgres.CommitAcknowledged += ack => _lastAck[ack.Server] = ack;
-        // Disable the availability check. A scenario states explicitly when a primary must not be stopped.
+        // The option "early takeover on" names its excuse. A scenario must name every other one in a step.
+        Monitor.Judge.Allowed.RemoveWhere(excuse => excuse.Name != Excuses.EarlyTakeover);
+
+        // Any step may be a fault, so L3 is judged only by the state of the primary.
         Monitor.Availability.LastFaultAt = TimeSpan.MaxValue / 2;
         Monitor.Start();
         Cluster.Start();

@@ -1,0 +1,54 @@
+using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Postgres;
+
+namespace HaAgent.Simulation.Checkers;
+
+/// <summary>An observed violation, which fails the run unless an entry of <see cref="Excuses"/> applies.</summary>
+/// <param name="Invariant">The id of the invariant, for example <c>S1</c>.</param>
+/// <param name="Node">The node concerned.</param>
+internal sealed record Breach(string Invariant, Symptom Symptom, SimNode Node, string Message)
+{
+    /// <summary>The commit that is lost or at risk, if any.</summary>
+    public CommitAck? Commit { get; init; }
+
+    /// <summary>The timeline that the node should have continued, or whose ID it has reused.</summary>
+    public WalBranch? Branch { get; init; }
+}
+
+/// <summary>What was observed on the node. An invariant can have several symptoms, with different excuses.</summary>
+internal enum Symptom
+{
+    /// <summary>The server is writable, and so is another one.</summary>
+    SecondWriter,
+
+    /// <summary>The server is writable, or has the floating IP address, when another node acquires the lock.</summary>
+    LockOverlap,
+    WritableAfterLease,
+    PrimaryWithoutLock,
+    DisarmedGuard,
+
+    /// <summary>The agent relies on a lease or a promise for longer than it lasts.</summary>
+    OverestimatedAuthority,
+    PrimaryStopped,
+    LostCommit,
+
+    /// <summary><c>/sync</c> or an election could have lost a commit.</summary>
+    CommitAtRisk,
+
+    /// <summary>The server became writable although a record or a member showed that it lacks WAL.</summary>
+    OutdatedData,
+
+    /// <summary>The node took over although another one had more WAL.</summary>
+    WorseCandidate,
+
+    /// <summary>The node took over without the logical slot, and no equal candidate had a copy.</summary>
+    LostSlot,
+    ReusedTimeline,
+    WrongWriteOutcome,
+
+    /// <summary>The cluster has no leader, and this node does not take over.</summary>
+    NotElected,
+    NotStreaming,
+    WaitsForFailover,
+    WaitsForReinit,
+}

@@ -1,0 +1,189 @@
+using System.Collections.Immutable;
+using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Postgres;
+using static HaAgent.Simulation.Checkers.Symptom;
+
+namespace HaAgent.Simulation.Checkers;
+
+/// <summary>A documented limitation that explains an observed violation.</summary>
+/// <param name="Limitation">The link to the limitation, relative to the root of the repository.</param>
+/// <param name="Limit">How many of 1,000 histories may need this excuse.</param>
+/// <param name="Applies">The condition. It reads only the simulated state, never an agent's status.</param>
+internal sealed record Excuse(
+    string Name,
+    string Limitation,
+    int Limit,
+    ImmutableArray<Symptom> Symptoms,
+    Func<GroundTruth, Breach, bool> Applies
+)
+{
+    public const string CounterPrefix = "excuse ";
+
+    public string Counter => CounterPrefix + Name;
+}
+
+/// <summary>
+/// The only reasons for which a violated invariant does not fail a run. The first that applies counts.
+/// </summary>
+internal static class Excuses
+{
+    public const string EarlyTakeover = "early takeover";
+
+    private const string Assumptions = "docs/safety/guarantees.md#assumptions";
+    private const string TwoPrimaries = "docs/safety/guarantees.md#when-two-primaries-are-possible";
+    private const string LockEndsEarly = "docs/safety/guarantees.md#a-leader-lock-that-ends-early";
+    private const string AsynchronousLoss = "docs/safety/guarantees.md#data-loss-with-asynchronous-replication";
+    private const string SynchronousLoss = "docs/safety/guarantees.md#data-loss-with-synchronous-replication";
+    private const string Restores = "docs/safety/guarantees.md#restores-and-rebuilds";
+    private const string TimelinesAndSlots = "docs/safety/guarantees.md#timelines-slots-and-standby-clusters";
+    private const string OperatorNeeded = "docs/safety/guarantees.md#states-that-need-an-operator";
+
+    public static readonly ImmutableArray<Excuse> All =
+    [
+        new(EarlyTakeover, TwoPrimaries, 600, [SecondWriter, LockOverlap, PrimaryWithoutLock], IsDeposed),
+        new("host thawed", TwoPrimaries, 200, UnfencedPrimary, Has(Circumstance.JustThawed)),
+        new("agent and guard down", TwoPrimaries, 80, [.. UnfencedPrimary, DisarmedGuard], Has(Circumstance.Unguarded)),
+        new("pause", TwoPrimaries, 60, UnfencedPrimary, Has(Circumstance.PausedWithoutLock)),
+        new(
+            "key edited during a promotion",
+            TwoPrimaries,
+            10,
+            [SecondWriter, LostCommit],
+            Has(Circumstance.UnpublishedAtKeyEdit)
+        ),
+        new("DCS restored during a takeover", TwoPrimaries, 10, [SecondWriter, LostCommit], WasTakeoverUndone),
+        new(
+            "revocation missed",
+            Assumptions,
+            10,
+            [SecondWriter, LockOverlap, LostCommit],
+            Has(Circumstance.RevocationMissed)
+        ),
+        new("lease revoked", LockEndsEarly, 150, [PrimaryWithoutLock, PrimaryStopped], Has(Circumstance.LeaseRevoked)),
+        new(
+            "leader key edited",
+            LockEndsEarly,
+            200,
+            [PrimaryWithoutLock, PrimaryStopped, LockOverlap],
+            Has(Circumstance.KeyEdited)
+        ),
+        new(
+            "lock rolled back",
+            LockEndsEarly,
+            60,
+            [PrimaryWithoutLock, PrimaryStopped, LockOverlap, OverestimatedAuthority, WrongWriteOutcome],
+            Has(Circumstance.LockRolledBack)
+        ),
+        new("synchronous mode off", AsynchronousLoss, 20, [LostCommit, CommitAtRisk], WasSynchronousModeOff),
+        new("manual failover", Restores, 40, [LostCommit, OutdatedData], Has(Circumstance.OperatorOverride)),
+        new("undetectable revert", Restores, 15, [LostCommit], Has(Circumstance.UndetectableRevert)),
+        new(
+            "undetectable DCS rollback",
+            Restores,
+            15,
+            [SecondWriter, LockOverlap, LostCommit, CommitAtRisk],
+            Has(Circumstance.UndetectableRollback)
+        ),
+        new("every copy destroyed", SynchronousLoss, 20, [LostCommit], HaveFaultsDestroyedAllCopies),
+        new("timeline not in the DCS", TimelinesAndSlots, 20, [ReusedTimeline, WorseCandidate], IsTimelineUnrecorded),
+        new("duplicate timeline ID", TimelinesAndSlots, 10, [WorseCandidate], HasDuplicateTimeline),
+        new("no copy of the slot", TimelinesAndSlots, 100, [LostSlot], LacksSlot),
+        new("no eligible member", OperatorNeeded, 15, [NotElected], IsIneligible),
+        new("data may be outdated", OperatorNeeded, 60, [WaitsForFailover], WasDataOrDcsReplaced),
+        new("diverged data kept", OperatorNeeded, 60, [WaitsForReinit], HasDiverged),
+        new("WAL removed", OperatorNeeded, 60, [NotStreaming], IsNeededWalRemovedEverywhere),
+        new("incomplete base backup", OperatorNeeded, 10, [NotStreaming], HasUnmarkedPartialCopy),
+        new("second cluster", Restores, 15, [NotElected, NotStreaming], BelongsToOtherCluster),
+    ];
+
+    private static ImmutableArray<Symptom> UnfencedPrimary =>
+        [SecondWriter, LockOverlap, WritableAfterLease, PrimaryWithoutLock, LostCommit];
+
+    /// <summary>
+    /// Requires the circumstance of the commit if the violation concerns one, and otherwise of the node.
+    /// </summary>
+    private static Func<GroundTruth, Breach, bool> Has(Circumstance circumstance) =>
+        (truth, breach) =>
+            breach.Commit is { } commit ? truth.Has(commit, circumstance) : truth.Has(breach.Node, circumstance);
+
+    private static bool IsDeposed(GroundTruth truth, Breach breach) => truth.IsDeposed(breach.Node);
+
+    private static bool WasTakeoverUndone(GroundTruth truth, Breach breach) =>
+        truth.Has(breach.Node, Circumstance.TakeoverRolledBack);
+
+    private static bool WasSynchronousModeOff(GroundTruth truth, Breach breach) =>
+        truth.WasAsynchronousSince(breach.Commit?.At ?? truth.Cluster.World.Time.Now);
+
+    private static bool HaveFaultsDestroyedAllCopies(GroundTruth truth, Breach breach) =>
+        breach.Commit is { } commit
+        && !truth.Has(commit, Circumstance.LastCopyRemovedByAgent)
+        && !truth.Cluster.Nodes.Any(node => node.Server.Contains(commit));
+
+    private static bool IsTimelineUnrecorded(GroundTruth truth, Breach breach) =>
+        breach is { Branch: { } branch, Node.Server.Directory: { Branch: { } own, Flushed: var end } }
+        && !branch.Includes(own, end, branch.End)
+        && truth.MayBeUnrecorded(branch);
+
+    private static bool HasDuplicateTimeline(GroundTruth _, Breach breach) =>
+        breach.Node.Server.Directory.Branch is { } own
+        && (
+            ElectionChecker.HasDuplicateTimeline(breach.Branch, own)
+            || ElectionChecker.HasDuplicateTimeline(breach.Branch, own.Parent)
+        );
+
+    private static bool LacksSlot(GroundTruth _, Breach breach) => LogicalSlotChecker.FindSlot(breach.Node) is null;
+
+    private static bool IsIneligible(GroundTruth truth, Breach breach)
+    {
+        var (cluster, directory) = (truth.Cluster, breach.Node.Server.Directory);
+        if (directory.Content is DirectoryContent.Empty or DirectoryContent.Partial)
+        {
+            return true;
+        }
+
+        var dcs = cluster.ReadDcs();
+        if (cluster.Plan.CheckTimeline && directory.WalEnd.Timeline < dcs.ClusterTimeline)
+        {
+            return true;
+        }
+
+        var isListed = dcs.Sync.Leader.Value == breach.Node.Name || dcs.Sync.Voters.Contains(breach.Node.Name);
+
+        // A volume that was mounted again hides the directory with which the node was listed in /sync.
+        var mayLackCommits = !dcs.Sync.Leader.IsNone && (!isListed || directory.WasRemounted);
+        return mayLackCommits || dcs.Status.Optime.AheadOf(directory.Written).Value > cluster.MaximumLag;
+    }
+
+    private static bool WasDataOrDcsReplaced(GroundTruth truth, Breach _) =>
+        truth.IsDcsRepairPending || truth.Cluster.Nodes.Any(node => node.Server.Directory.WasReplaced);
+
+    private static bool HasDiverged(GroundTruth truth, Breach breach) =>
+        breach.Node.Server.Directory is { Branch: { } branch, Flushed: var end }
+        && truth.Cluster.LeaderNode?.Server.Directory is { Branch: { } leaderBranch, Flushed: var leaderEnd }
+        && !leaderBranch.Includes(branch, end, leaderEnd);
+
+    private static bool IsNeededWalRemovedEverywhere(GroundTruth truth, Breach breach)
+    {
+        if (breach.Node.Server is not { Instance.IsInRecovery: true, Directory.Written: var needed })
+        {
+            return false;
+        }
+
+        var leader = truth.Cluster.LeaderNode!;
+        var sources = truth.Cluster.Nodes.Where(node => node == leader || node.StreamsFrom(leader));
+        return sources.All(source => source.Server.Directory.OldestLsn > needed);
+    }
+
+    /// <summary>
+    /// A later base backup has removed the marker, so the agent cannot prove that it created the files.
+    /// </summary>
+    private static bool HasUnmarkedPartialCopy(GroundTruth _, Breach breach) =>
+        breach.Node.Server.Directory
+            is { WasRemounted: true, Content: DirectoryContent.Partial, HasCreationMarker: false };
+
+    private static bool BelongsToOtherCluster(GroundTruth truth, Breach breach) =>
+        truth.Cluster.Etcd.WasRolledBack
+        && breach.Node.Server.Directory.SystemIdentifier is { Length: > 0 } own
+        && truth.Cluster.Etcd.Find(SimCluster.Prefix + "initialize")?.Value is { Length: > 0 } registered
+        && own != registered;
+}
