@@ -113,6 +113,9 @@ public sealed partial record NodeState
             {
                 Leadership = Leadership.WithLeaseResult(completed),
                 Promotion = mayBeAcquired ? PromotionState.None : Promotion,
+                Dcs = completed.Request == DcsRequest.Acquiring ? Dcs.WithLockRefused(completed.At) : Dcs,
+                // The rewrite of the member key shows when the DCS accepts writes again.
+                Housekeeping = mayBeAcquired ? Housekeeping.WithMemberKeyOutdated() : Housekeeping,
             };
         }
 
@@ -150,6 +153,7 @@ public sealed partial record NodeState
             PeerPollStarted started => this with { Peers = Peers.WithPollStarted(started.At) },
             PeerServerPolled server => this with { Peers = Peers.WithServer(server) },
             PeerResponded response => this with { Peers = Peers.WithReading(response.Reading) },
+            YieldedToCandidate yielded => this with { Dcs = Dcs.WithYield(yielded.At) },
             PeerPollEnded => this with { Peers = Peers.WithPollEnded() },
             _ => null,
         };
@@ -198,6 +202,15 @@ public sealed partial record NodeState
             _ => null,
         };
 
-    private NodeState? ApplyHousekeepingEvent(NodeEvent nodeEvent) =>
-        Housekeeping.Apply(nodeEvent, Leadership.DcsTiming) is { } next ? this with { Housekeeping = next } : null;
+    private NodeState? ApplyHousekeepingEvent(NodeEvent nodeEvent)
+    {
+        var dcs = nodeEvent is MemberRecordWritten write ? Dcs.WithMemberWrite(write.IsWritten, write.At) : Dcs;
+        return Housekeeping.Apply(nodeEvent, Leadership.DcsTiming) is { } next
+            ? this with
+            {
+                Housekeeping = next,
+                Dcs = dcs,
+            }
+            : null;
+    }
 }

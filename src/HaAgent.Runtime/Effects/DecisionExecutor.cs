@@ -4,6 +4,7 @@ using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Requests;
 using HaAgent.Core.Rules.WriteFaults;
+using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Promotion;
 using HaAgent.Core.State.Server;
@@ -32,6 +33,9 @@ internal sealed class DecisionExecutor(
         handlers.Failsafe.DeleteObsoletePromise(view.State);
         switch (decision)
         {
+            case Decision.Wait { Reason.Id: ReasonId.PeerHasMoreSlots or ReasonId.PeerHasLessToReplay }:
+                loop.Node.Apply(new YieldedToCandidate(view.At));
+                break;
             case Decision.Wait:
                 break;
             case Decision.PollPeers poll:

@@ -296,7 +296,9 @@ internal static class Candidates
             return null;
         }
 
-        var until = loss.At + view.Settings.PrimaryRaceBackoff + YieldTimeout;
+        // The time does not count while the other candidate cannot acquire the lock either.
+        var start = Instant.Max(view.State.Dcs.YieldingSince ?? view.At, view.State.Dcs.GetWritableSince(view.At));
+        var until = Instant.Max(start, loss.At + view.Settings.PrimaryRaceBackoff) + YieldTimeout;
         var better = GetOthers(view)
             .Select(peer => peer.Name)
             .FirstOrDefault(name =>

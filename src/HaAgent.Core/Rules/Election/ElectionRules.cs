@@ -203,7 +203,7 @@ internal static class ElectionRules
 
         // A leader releases the lock when some member has received all of the leader's WAL. This node lacks some of
         // that WAL, so wait for the members that have not responded yet.
-        var deadline = release.At + view.Settings.Ttl;
+        var deadline = Instant.Max(release.At, view.State.Dcs.GetWritableSince(view.At)) + view.Settings.Ttl;
         if (view.At >= deadline || Candidates.GetElectable(view).All(peer => HasReportedPosition(view, peer.Name)))
         {
             return null;

@@ -100,7 +100,11 @@ internal static class SlotCopies
     public static (NodeName Name, Instant Until)? FindBetterCandidate(NodeView view)
     {
         var required = GetRequired(view);
-        return Candidates.FindEqualCandidate(view, (name, _) => required.Rank(name) < required.Rank(view.Self));
+
+        // A member key that cannot be written may still list copies that this node has lost.
+        var isKeyOutdated = view.State.Dcs.RefusedUntil > view.At;
+        var ownRank = isKeyOutdated ? required.Rank(GetUsableCopies(view)) : required.Rank(view.Self);
+        return Candidates.FindEqualCandidate(view, (name, _) => required.Rank(name) < ownRank);
     }
 
     /// <summary>Returns whether a physical slot retains all WAL that the leader's slot of that name retains.</summary>

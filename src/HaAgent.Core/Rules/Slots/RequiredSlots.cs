@@ -39,10 +39,13 @@ public sealed class RequiredSlots(ClusterState cluster, ImmutableArray<string> n
     /// 0 if the candidate has all copies or no slot is required; 1 if the candidate runs Patroni, which does not report
     /// its copies; otherwise 1 plus the number of missing copies.
     /// </returns>
-    public int Rank(NodeName member)
+    public int Rank(NodeName member) => Rank(cluster.FindMember(member)?.UsableLogicalSlots);
+
+    /// <summary>Ranks a candidate with the given copies; null if they are unknown.</summary>
+    internal int Rank(ImmutableArray<string>? usable)
     {
-        var missing = GetMissingSlots(member).Length;
-        var isUnknown = !names.IsEmpty && cluster.FindMember(member)?.UsableLogicalSlots is null;
+        var missing = usable is { } copies ? names.RemoveRange(copies).Length : 0;
+        var isUnknown = !names.IsEmpty && usable is null;
         return missing > 0 || isUnknown ? 1 + missing : 0;
     }
 

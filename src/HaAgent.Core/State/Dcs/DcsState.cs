@@ -21,6 +21,14 @@ public sealed record DcsState
     public Instant? RegisteredSince { get; internal init; }
 
     /// <summary>
+    /// Until when the DCS refused this node's writes; <see cref="Instant.Never"/> while the member key is refused.
+    /// </summary>
+    public Instant RefusedUntil { get; internal init; }
+
+    /// <summary>When this node first yielded to an equal candidate in this election; null if it has not.</summary>
+    public Instant? YieldingSince { get; internal init; }
+
+    /// <summary>
     /// Whether this node has seen an initialized cluster in the DCS or has been the leader. If so, the checks for a
     /// node that joins a cluster are skipped.
     /// </summary>
@@ -89,6 +97,22 @@ public sealed record DcsState
 
     internal DcsState WithoutFormerLeader() => this with { LastWithLeader = null, Loss = null };
 
+    internal DcsState WithYield(Instant at) => this with { YieldingSince = YieldingSince ?? at };
+
+    internal DcsState WithLockRefused(Instant at) => this with { RefusedUntil = Instant.Max(RefusedUntil, at) };
+
+    internal DcsState WithMemberWrite(bool isWritten, Instant at) =>
+        this with
+        {
+            RefusedUntil = isWritten ? Instant.Min(RefusedUntil, at) : Instant.Never,
+        };
+
+    /// <summary>
+    /// Returns since when the DCS has been available and has accepted writes; now if it refuses them.
+    /// </summary>
+    internal Instant GetWritableSince(Instant now) =>
+        Instant.Max(RegisteredSince ?? default, Instant.Min(RefusedUntil, now));
+
     internal DcsState WithJoined() => this with { HasJoined = true };
 
     /// <summary>Records that the snapshot has no leader key.</summary>
@@ -108,7 +132,13 @@ public sealed record DcsState
         return this with { Loss = new LeaderLoss(at, formerLeader, cause, isEarly) };
     }
 
-    internal DcsState WithLeader(ClusterState cluster) => this with { LastWithLeader = cluster, Loss = null };
+    internal DcsState WithLeader(ClusterState cluster) =>
+        this with
+        {
+            LastWithLeader = cluster,
+            Loss = null,
+            YieldingSince = null,
+        };
 
     /// <summary>
     /// Records whether this node's member key is in the DCS, and the short timing state. Called in every iteration of

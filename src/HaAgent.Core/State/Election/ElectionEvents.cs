@@ -13,3 +13,6 @@ public sealed record PeerServerPolled(NodeName Name, Instant PolledAt, RemoteSer
 
 /// <summary>The poll of WAL positions has ended: every member has responded, or its request has failed.</summary>
 public sealed record PeerPollEnded : NodeEvent;
+
+/// <summary>This node could have tried to acquire the lock, but has yielded to an equal candidate.</summary>
+public sealed record YieldedToCandidate(Instant At) : NodeEvent;
