@@ -41,8 +41,14 @@ internal static class Excuses
     public static readonly ImmutableArray<Excuse> All =
     [
         new(EarlyTakeover, TwoPrimaries, 600, [SecondWriter, LockOverlap, PrimaryWithoutLock], IsDeposed),
-        new("host thawed", TwoPrimaries, 200, UnfencedPrimary, Has(Circumstance.JustThawed)),
-        new("agent and guard down", TwoPrimaries, 80, [.. UnfencedPrimary, DisarmedGuard], Has(Circumstance.Unguarded)),
+        new("host thawed", TwoPrimaries, 80, UnfencedPrimary, Has(Circumstance.JustThawed)),
+        new(
+            "agent and guard down",
+            TwoPrimaries,
+            130,
+            [.. UnfencedPrimary, DisarmedGuard],
+            Has(Circumstance.Unguarded)
+        ),
         new("pause", TwoPrimaries, 60, UnfencedPrimary, Has(Circumstance.PausedWithoutLock)),
         new(
             "key edited during a promotion",
@@ -59,11 +65,11 @@ internal static class Excuses
             [SecondWriter, LockOverlap, LostCommit],
             Has(Circumstance.RevocationMissed)
         ),
-        new("lease revoked", LockEndsEarly, 150, [PrimaryWithoutLock, PrimaryStopped], Has(Circumstance.LeaseRevoked)),
+        new("lease revoked", LockEndsEarly, 60, [PrimaryWithoutLock, PrimaryStopped], Has(Circumstance.LeaseRevoked)),
         new(
             "leader key edited",
             LockEndsEarly,
-            200,
+            250,
             [PrimaryWithoutLock, PrimaryStopped, LockOverlap],
             Has(Circumstance.KeyEdited)
         ),
@@ -84,10 +90,10 @@ internal static class Excuses
             [SecondWriter, LockOverlap, LostCommit, CommitAtRisk],
             Has(Circumstance.UndetectableRollback)
         ),
-        new("every copy destroyed", SynchronousLoss, 20, [LostCommit], HaveFaultsDestroyedAllCopies),
+        new("every copy destroyed", SynchronousLoss, 80, [LostCommit], HaveFaultsDestroyedAllCopies),
         new("timeline not in the DCS", TimelinesAndSlots, 20, [ReusedTimeline, WorseCandidate], IsTimelineUnrecorded),
         new("duplicate timeline ID", TimelinesAndSlots, 10, [WorseCandidate], HasDuplicateTimeline),
-        new("no copy of the slot", TimelinesAndSlots, 100, [LostSlot], LacksSlot),
+        new("no copy of the slot", TimelinesAndSlots, 40, [LostSlot], LacksSlot),
         new("no eligible member", OperatorNeeded, 15, [NotElected], IsIneligible),
         new("data may be outdated", OperatorNeeded, 60, [WaitsForFailover], WasDataOrDcsReplaced),
         new("diverged data kept", OperatorNeeded, 60, [WaitsForReinit], HasDiverged),
