@@ -124,6 +124,7 @@ public class LogicalSlotRuleTests
     public void AcquiresTheLock_WhenTheMemberWithTheCopyHasNotAcquiredTheLockInTime() =>
         WithSlotCopies(Given.Replica(), b: false, c: true)
             .WithoutLeader()
+            .WithState(s => s with { Dcs = s.Dcs.WithYield(Given.Now - TimeSpan.FromSeconds(5)) })
             .WithUnreachablePeer("a")
             .WithPeer("c", DefaultLsn)
             .WithState(s =>

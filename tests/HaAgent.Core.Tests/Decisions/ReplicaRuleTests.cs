@@ -138,6 +138,10 @@ public class ReplicaRuleTests
         behind
             .WithState(s => s.With(new() { Loss = s.Dcs.Loss! with { At = Given.Now - ttl } }))
             .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
+        // The time counts from when the DCS accepts writes again.
+        behind
+            .WithState(s => s with { Dcs = s.Dcs.WithLockRefused(Given.Now - (ttl / 2)) })
+            .AssertDecision<Decision.Wait>(ReasonId.BehindReleasedLeader);
     }
 
     /// <summary>
