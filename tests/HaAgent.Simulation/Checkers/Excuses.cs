@@ -49,7 +49,7 @@ internal static class Excuses
             [.. UnfencedPrimary, DisarmedGuard],
             Has(Circumstance.Unguarded)
         ),
-        new("pause", TwoPrimaries, 60, UnfencedPrimary, Has(Circumstance.PausedWithoutLock)),
+        new("pause", TwoPrimaries, 60, [.. UnfencedPrimary, PrimaryStopped], Has(Circumstance.PausedWithoutLock)),
         new(
             "key edited during a promotion",
             TwoPrimaries,
