@@ -228,6 +228,12 @@ internal static class Eligibility
     public static IEnumerable<(NodeName Name, PeerResponse.Answered Answer)> GetFreshResponses(NodeView view) =>
         GetResponses(view).Where(peer => Candidates.IsFresh(view, peer.Name, since: default));
 
+    /// <summary>Returns a replica's position, including the WAL in its files that it has yet to replay.</summary>
+    public static Lsn GetEndOfLocalWal(NodeView view) =>
+        view.Sql() is { IsReplayingLocalWal: true } sql && view.State.Data.EndOfFiles.Timeline == sql.Timeline
+            ? Lsn.Max(sql.Position, view.State.Data.EndOfFiles.Lsn)
+            : view.Position();
+
     public static bool IsDiverged(PeerResponse.Answered response) => response.State == PostgresState.Diverged;
 
     private static bool IsBehindMembersOnNewerTimeline(NodeView view) =>
@@ -276,7 +282,7 @@ internal static class Eligibility
             member is { IsRunning: true, Position.IsKnownRecordEnd: true }
             && member.Name != view.Self
             && member.Timeline == sql.Timeline
-            && member.Position > sql.Position
+            && member.Position > GetEndOfLocalWal(view)
         );
         return ahead is null
             ? null

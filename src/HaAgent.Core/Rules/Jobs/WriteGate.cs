@@ -255,14 +255,15 @@ internal static class WriteGate
             return ReasonId.SyncStateUnproven;
         }
 
+        var end = Eligibility.GetEndOfLocalWal(view);
         var optime = view.Cluster?.Status.Optime ?? Lsn.Unknown;
-        if (optime.IsKnownRecordEnd && optime > view.Position())
+        if (optime.IsKnownRecordEnd && optime > end)
         {
-            return new Reason(ReasonId.BehindLeaderOptime, new Facts { LocalLsn = view.Position(), OtherLsn = optime });
+            return new Reason(ReasonId.BehindLeaderOptime, new Facts { LocalLsn = end, OtherLsn = optime });
         }
 
         return Eligibility.CheckTimeline(view.Timeline(), view.Cluster?.ClusterTimeline ?? default)
-            ?? CheckMemberPositions(view, new WalPosition(view.Timeline(), view.Position()));
+            ?? CheckMemberPositions(view, new WalPosition(view.Timeline(), end));
     }
 
     /// <summary>
