@@ -37,7 +37,7 @@ public static class ReasonText
             LockHeldByOtherMember =>
                 $"demoting self because I do not have the lock and I was a leader: {facts.Node} has it",
             ReplacedByEarlyTakeover =>
-                $"{facts.Node} has deposed this primary in an early takeover, so it may lack commits and can run again only as a standby",
+                $"{facts.Node} has deposed this primary in an early takeover, so it may lack commits. It rejoins as a standby, in a pause only after \"haagentctl resume\"",
             CommitsDoNotWait => $"fencing: the DCS is unreachable, a standby may have taken over, and {facts.Text}",
             LeaderKeyMissing => "demoted self because failed to update leader lock in DCS: the key is gone",
             LeaseTooShortToStart =>
@@ -343,9 +343,9 @@ public static class ReasonText
                 $"refusing to become primary without an election: /status shows {facts.OtherLsn}, and the local WAL ends at {facts.LocalLsn}",
             SyncStateUnproven =>
                 "refusing to become primary without an election: /sync does not show that this node has every commit",
-            StillReceivingWal => "refusing to become primary: the previous primary still accepts writes or sends WAL",
+            StillReceivingWal => $"refusing to become primary: {facts.Text} still accepts writes or sends WAL",
             PrimaryMayBeRunning =>
-                "refusing to become primary: the previous primary does not respond, and may not have been fenced",
+                $"refusing to become primary: {facts.Text} does not respond, and may not have been fenced",
             NewerHistoryKept =>
                 $"the local history on timeline {facts.LocalTimeline} may be newer than the leader's, so it is neither rewound nor removed",
             StandbyConfigLost =>

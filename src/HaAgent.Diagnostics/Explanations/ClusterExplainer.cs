@@ -123,7 +123,7 @@ public static class ClusterExplainer
             { IsNone: true } => ("The cluster has no leader.", "In an election now"),
             var leader when survey.GetReport(leader).Error is not null => (
                 $"{leader} holds the leader lock, but does not respond.",
-                $"When the lease of {leader} expires"
+                $"When the lease of {leader} expires, unless its PostgreSQL still responds as a primary"
             ),
             var leader => ($"{leader} is the {DescribeLeadership(survey)}.", $"If {leader} failed now"),
         };

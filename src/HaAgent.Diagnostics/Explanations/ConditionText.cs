@@ -105,6 +105,7 @@ internal static class ConditionText
 
     private static ConditionKind GetKind(Rule rule, Reason reason)
     {
+        // A manual failover overrides the conditions of this kind.
         if (rule.Method == ElectionRules.WaitIfDataIsOutdated || reason.Id == ReasonId.PrimaryMayBeRunning)
         {
             return ConditionKind.OutdatedData;

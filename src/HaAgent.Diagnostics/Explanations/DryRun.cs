@@ -121,6 +121,11 @@ public sealed class DryRun
         var loss = IsHandover ? "No WAL would be lost." : ClusterExplainer.DescribeLoss(_survey, successors);
         ImmutableArray<NodeName> names = [.. successors.Select(successor => successor.Name)];
         var caveat = CheckProblems(names);
+        if (!IsHandover)
+        {
+            caveat += " This assumes that the previous primary has stopped.";
+        }
+
         if (SlotLoss.Describe(_survey.Cluster, _survey.Settings, names) is { } slots)
         {
             Warn($"With this {Action}, {slots}.");
@@ -177,7 +182,7 @@ public sealed class DryRun
 
         if (!IsHandover)
         {
-            return Warn($"{Leader} reports no WAL position. The other checks assume that this leader has failed.");
+            return Warn($"{Leader} reports no WAL position. The other checks assume that its PostgreSQL has stopped.");
         }
 
         return report.IsPatroni

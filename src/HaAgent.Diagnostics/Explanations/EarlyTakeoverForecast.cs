@@ -43,9 +43,8 @@ internal static class EarlyTakeoverForecast
         yield return FindObstacle(survey) switch
         {
             null => FindingCatalog.EarlyTakeover.Ok("an early takeover is ready"),
-            var obstacle when mode == EarlyTakeoverMode.Observe || lacksStandby => FindingCatalog.EarlyTakeover.Ok(
-                $"there would be no early takeover, because {obstacle}"
-            ),
+            var obstacle when mode == EarlyTakeoverMode.Observe || lacksStandby || survey.Settings.Pause =>
+                FindingCatalog.EarlyTakeover.Ok($"there would be no early takeover, because {obstacle}"),
             var obstacle => FindingCatalog.EarlyTakeover.Warning(
                 $"no early takeover would happen, because {obstacle}",
                 "a failover after the loss of the primary's host would wait for its lease",

@@ -111,7 +111,7 @@ internal sealed class LogicalSlotCopier(ServerContext context)
         CancellationToken cancellationToken
     )
     {
-        if (context.Postmaster.Process is not ServerProcess.None)
+        if (!context.Postmaster.VerifyStopped())
         {
             return "a server is running";
         }

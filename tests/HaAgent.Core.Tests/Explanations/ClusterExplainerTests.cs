@@ -215,7 +215,10 @@ public class ClusterExplainerTests
         var survey = Healthy().Down("a").Behind("c", 200);
         var explanation = ClusterExplainer.Explain(survey);
         Assert.Equal("a holds the leader lock, but does not respond.", explanation.Summary);
-        Assert.Matches("^When the lease of a expires, b would be promoted. An unknown amount", explanation.Forecast);
+        Assert.Matches(
+            "^When the lease of a expires, unless .* primary, b would be promoted. An unknown amount",
+            explanation.Forecast
+        );
         Assert.Null(explanation.BytesAtRisk);
         Assert.Matches("At least 100 bytes", ClusterExplainer.Explain(survey.Behind("b", 100)).Forecast);
     }

@@ -4,6 +4,7 @@ using HaAgent.Model.Server;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing;
+using HaAgent.Testing.Postgres;
 using HaAgent.Testing.Processes;
 using static HaAgent.Postgres.Tests.Support.DivergenceSetup;
 
@@ -11,6 +12,20 @@ namespace HaAgent.Postgres.Tests.Rewind;
 
 public class PgRewindTests
 {
+    [Fact]
+    public async Task PostponesRewind_WhenServerWasJustStartedByHand()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await a.StopAsync();
+        string[] start = ["start", "-D", a.Options.DataDirectory, "-l", Path.Join(a.RootDirectory, "manual.log")];
+        var pgCtl = Path.Join(PostgresInstallation.BinDirectory, "pg_ctl");
+        (await CommandRunner.RunAsync(pgCtl, start, TestServer.WaitTimeout)).EnsureSuccess();
+
+        var result = await a.Server.PrepareRewindAsync(TestServer.Cancellation);
+
+        Assert.Equal(RewindOutcome.NotStarted, result?.Outcome);
+    }
+
     [Fact]
     public async Task ReportsDivergenceAndRewinds()
     {

@@ -123,8 +123,16 @@ internal static class ElectionRules
     }
 
     // A request overrides the comparison of WAL positions, but not the protections against a second primary.
-    private static Decision? DelayRequestedCandidate(NodeView view) =>
-        MaySkipElection(view) ? WaitForOtherWriters(view) ?? PollVoters(view) : null;
+    private static Decision? DelayRequestedCandidate(NodeView view)
+    {
+        if (!MaySkipElection(view))
+        {
+            return null;
+        }
+
+        // Keep polling, so that the wait ends soon after the other server has stopped.
+        return WaitForOtherWriters(view) is { } wait ? CollectPeerPositions(view) ?? wait : PollVoters(view);
+    }
 
     /// <summary>
     /// A manual failover needs no votes. But without them it counts as forced, and the old primary is not rewound.

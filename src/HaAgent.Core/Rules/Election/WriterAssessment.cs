@@ -56,6 +56,8 @@ internal enum WriterCheck
 /// <param name="Until">When the member can no longer write; null if only a later observation can show that.</param>
 internal sealed record WriterAssessment(NodeName Member, WriterEvidence Evidence, Instant? Until = null)
 {
+    public string Description => Member.IsNone ? "the previous primary" : Member.Value;
+
     public bool CannotWrite => Evidence >= WriterEvidence.InRecovery;
 
     /// <summary>Whether the server runs although nothing is known to fence it.</summary>
@@ -77,6 +79,14 @@ internal sealed record WriterAssessment(NodeName Member, WriterEvidence Evidence
             WriterEvidence.LeaseEndedEarly => ReasonId.LeaseExpiredEarly,
             _ => IsUnfenced ? ReasonId.StillReceivingWal : ReasonId.PrimaryMayBeRunning,
         };
-        return new Reason(id, new Facts { Node = Member, Remaining = (Until ?? now) - now });
+        return new Reason(
+            id,
+            new Facts
+            {
+                Node = Member,
+                Text = Description,
+                Remaining = (Until ?? now) - now,
+            }
+        );
     }
 }

@@ -131,11 +131,10 @@ internal static class SwitchoverChecks
             return new AdmissionResult.PollFirst(Candidates.GetOthers(view));
         }
 
-        var name = other.Member.IsNone ? "the previous primary" : other.Member.Value;
         return other.IsUnfenced || other.Evidence == WriterEvidence.AgentReportsPrimary
             ? new AdmissionResult.Rejected(
                 RequestOutcome.PreconditionFailed,
-                $"failover is not possible: {name} still runs as primary or sends WAL; stop PostgreSQL on its host with \"pg_ctl stop -m fast -D DATA_DIRECTORY\", or power that host off"
+                $"failover is not possible: {other.Description} still runs as primary or sends WAL; stop PostgreSQL on its host with \"pg_ctl stop -m fast -D DATA_DIRECTORY\", or power that host off"
             )
             : null;
     }
