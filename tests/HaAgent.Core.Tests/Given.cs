@@ -350,7 +350,10 @@ internal sealed class Given
         WithState(s => s.Apply(new PeerServerPolled(new(peer), Now, state)));
 
     public Given WithLeaderLost(LockEndCause cause = LockEndCause.Expired, bool early = false, string leader = "a") =>
-        WithoutLeader().WithState(s => s.With(new() { Loss = new(Now, new(leader), cause, early) }));
+        WithoutLeader()
+            .WithState(s =>
+                s.With(new() { Loss = new(Now, new(leader), cause, early ? Now + _view.Settings.Ttl : null) })
+            );
 
     public Given WithJob(JobSpec spec, PermissionKind? permission = null) =>
         With(view => view with { Job = new(1, spec, view.At, JobPhase.Other, permission, false) });

@@ -529,7 +529,7 @@ public sealed partial record NodeState
         };
         if (cluster.Leader is null)
         {
-            var dcsState = state.Dcs.WithoutLeader(cluster, view.At, reading.EarliestLeaseExpiry);
+            var dcsState = state.Dcs.WithoutLeader(cluster, view.At, reading.VanishedLease);
             return state with { Dcs = dcsState, Peers = dcsState.Loss == Dcs.Loss ? Peers : Peers.WithoutReadings() };
         }
 

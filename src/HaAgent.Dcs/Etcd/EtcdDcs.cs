@@ -199,7 +199,7 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs, IDcsTakeover
 
         // A replica rewrites its key soon after a leader change, which can be a whole loop_wait before its renewal.
         var outcome = UpdateCache(name, write);
-        if (outcome == WriteOutcome.Written && _leaderLease.GetEarliestExpiry(Cache.State.Leader) is null)
+        if (outcome == WriteOutcome.Written && _leaderLease.Find(Cache.State.Leader) is null)
         {
             await ObserveLeaderLeaseAsync(new(deadline, cancellationToken));
         }
@@ -293,7 +293,7 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs, IDcsTakeover
     }
 
     protected override DcsReading.Available CreateReading(ClusterState state, Instant asOf) =>
-        new(state, asOf) { EarliestLeaseExpiry = _leaderLease.GetEarliestExpiry(state.VanishedLock?.Key) };
+        new(state, asOf) { VanishedLease = _leaderLease.Find(state.VanishedLock?.Key) };
 
     private Task ObserveLeaderLeaseAsync(DcsCall call) =>
         Cache.State.Leader is { LeaseId.IsNone: false } leader && leader.Name != _self

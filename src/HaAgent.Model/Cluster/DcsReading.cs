@@ -15,10 +15,10 @@ public abstract record DcsReading
     public sealed record Available(ClusterState Cluster, Instant AsOf) : DcsReading
     {
         /// <summary>
-        /// The earliest time at which the lease of <see cref="ClusterState.VanishedLock"/> could have expired. Null if
-        /// that is unknown, or if the backend itself makes candidates wait for the leader's last renewal.
+        /// The last reading of the lease of <see cref="ClusterState.VanishedLock"/>. Null if there is none, or if the
+        /// backend itself makes candidates wait for the leader's last renewal.
         /// </summary>
-        public Instant? EarliestLeaseExpiry { get; init; }
+        public ObservedLease? VanishedLease { get; init; }
     }
 
     /// <summary>

@@ -128,7 +128,7 @@ public class LogicalSlotRuleTests
             .WithUnreachablePeer("a")
             .WithPeer("c", DefaultLsn)
             .WithState(s =>
-                s.With(new() { Loss = new(Given.Now - TimeSpan.FromSeconds(5), new("a"), LockEndCause.Expired, false) })
+                s.With(new() { Loss = new(Given.Now - TimeSpan.FromSeconds(5), new("a"), LockEndCause.Expired, null) })
             )
             .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
 

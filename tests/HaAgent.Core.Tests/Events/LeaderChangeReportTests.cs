@@ -28,7 +28,7 @@ public class LeaderChangeReportTests
         At(0)
     )
     {
-        Loss = new(At(-20), new("a"), LockEndCause.Expired, ExpiredEarly: false),
+        Loss = new(At(-20), new("a"), LockEndCause.Expired, RevokedLeaseEnd: null),
         LeaseExpiry = TimeSpan.FromSeconds(30),
     };
 

@@ -102,21 +102,25 @@ public class NodeStateTransitionTests
         );
 
     [Theory]
-    [InlineData(LockEndCause.Expired, 1, true)]
-    [InlineData(LockEndCause.Unknown, 1, true)]
-    [InlineData(LockEndCause.Released, 1, false)]
-    [InlineData(LockEndCause.Expired, 0, false)]
-    public void DetectsEarlyExpiry_WhenLeaseHadTimeLeft(LockEndCause cause, int secondsLeft, bool early)
+    [InlineData(false, 1, true)]
+    [InlineData(true, 1, false)]
+    [InlineData(false, 0, false)]
+    public void DetectsRevocation_WhenMemberKeyEndsEarly(bool hasMemberKey, int secondsLeft, bool early)
     {
-        var view = Given.Replica().WithVanishedLock(cause).Build();
+        var view = Given
+            .Replica()
+            .WithoutLeader()
+            .WithCluster(c => hasMemberKey ? c : c with { Members = c.Members.RemoveAt(0) })
+            .Build();
         var expiry = Given.Now + TimeSpan.FromSeconds(secondsLeft);
+        var grantedTtl = view.Settings.Ttl * 2;
         var given = Given.From(
             view with
             {
-                Dcs = (DcsReading.Available)view.Dcs with { EarliestLeaseExpiry = expiry },
+                Dcs = (DcsReading.Available)view.Dcs with { VanishedLease = new(default, expiry, grantedTtl) },
             }
         );
-        Assert.Equal(early, StateAfter.Readings(given).Dcs.Loss!.ExpiredEarly);
+        Assert.Equal(early ? Given.Now + grantedTtl : null, StateAfter.Readings(given).Dcs.Loss!.RevokedLeaseEnd);
     }
 
     [Fact]
@@ -163,7 +167,7 @@ public class NodeStateTransitionTests
 
     [Fact]
     public void NeverTreatsReleaseAsEarly() =>
-        Assert.False(StateAfter.Readings(Given.Replica().WithoutLeader()).Dcs.Loss!.ExpiredEarly);
+        Assert.Null(StateAfter.Readings(Given.Replica().WithoutLeader()).Dcs.Loss!.RevokedLeaseEnd);
 
     [Theory]
     [InlineData(false, 0)]

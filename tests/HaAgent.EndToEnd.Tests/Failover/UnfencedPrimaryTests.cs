@@ -76,7 +76,7 @@ public class UnfencedPrimaryTests : DataLossTestBase
         await replica.KillAgentAsync();
         replica.Start();
         await Eventually.HoldsAsync("the agent runs again", LongTimeout, async () =>
-            await replica.GetDecisionReasonAsync() == "PauseReplica"
+            (string?)(await replica.Rest.GetStatusAsync())?["haagent"]?["rule"] == "U90"
         );
 
         var refused = await Cluster.Ctl.RunAsync(failover);

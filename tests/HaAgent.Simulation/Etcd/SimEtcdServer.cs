@@ -210,10 +210,11 @@ internal sealed class SimEtcdServer
                 break;
             case LeaseTimeToLiveRequest query:
                 var seconds = (long)(_cluster.GetRemainingLeaseTime(query.ID)?.TotalSeconds ?? -1);
+                var granted = _cluster.Keyspace.Leases.GetValueOrDefault(query.ID)?.Ttl ?? 0;
                 Respond(
                     call,
                     GrpcStatus.Ok,
-                    new LeaseTimeToLiveResponse { TTL = seconds, GrantedTTL = seconds },
+                    new LeaseTimeToLiveResponse { TTL = seconds, GrantedTTL = granted },
                     BuildHeader(Revision)
                 );
                 break;

@@ -147,6 +147,11 @@ internal sealed partial class ScenarioRunner
         ("the leader's session is destroyed", (runner, _) =>
             runner.Cluster.Etcd.Faults.RevokeLeaseEarly(SimCluster.Prefix + "leader")
         ),
+        (@"the lease of (\w+)'s member key is revoked", (runner, groups) =>
+            runner.Cluster.Etcd.Faults.RevokeLeaseEarly(
+                $"{SimCluster.Prefix}members/{runner.GetNode(groups[1].Value).Name}"
+            )
+        ),
         ("the earlier decisions are disregarded", (runner, _) => runner._decisions.Clear()),
         ("the key of a Patroni member appears", (runner, _) =>
             runner.Cluster.Etcd.Faults.Put(SimCluster.Prefix + "members/patroni", """{"state":"stopped"}""")

@@ -256,7 +256,7 @@ internal static class Candidates
     public static bool IsOtherCandidate(NodeView view, NodeName name) => GetOthers(view).Any(peer => peer.Name == name);
 
     private static TimeSpan GetFormerLeaderTimeout(NodeView view) =>
-        view.Settings.Timing.IsTtlShort && view.State.Dcs.Loss is { Cause: LockEndCause.Expired, ExpiredEarly: false }
+        view.Settings.Timing.IsTtlShort && view.State.Dcs.Loss is { Cause: LockEndCause.Expired, RevokedLeaseEnd: null }
             ? ExpiredShortLeaseTimeout
             : FormerLeaderTimeout;
 

@@ -163,9 +163,8 @@ internal static class OtherWriters
         // A host that is up would have closed the replication connections if PostgreSQL had exited.
         var isHostUp = isAgentDown || server is RemoteServerState.Rejected or RemoteServerState.Stopped;
 
-        // The renewals of a lease are not visible, so the last one may have been just before the lease ended. A running
-        // agent that does not know of that end would start its server again.
-        var leaseEnd = view.State.Dcs.Loss is { ExpiredEarly: true } loss ? loss.At + view.Settings.Ttl : view.At;
+        // A running agent that does not know of the revocation of its lease would start its server again.
+        var leaseEnd = view.State.Dcs.Loss?.RevokedLeaseEnd;
         var staysStopped = isAgentDown && server == RemoteServerState.Stopped;
         var evidence = server switch
         {

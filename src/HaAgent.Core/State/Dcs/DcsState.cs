@@ -116,9 +116,9 @@ public sealed record DcsState
     internal DcsState WithJoined() => this with { HasJoined = true };
 
     /// <summary>Records that the snapshot has no leader key.</summary>
-    internal DcsState WithoutLeader(ClusterState cluster, Instant at, Instant? earliestExpiry)
+    internal DcsState WithoutLeader(ClusterState cluster, Instant at, ObservedLease? lease)
     {
-        if (Loss is not null || LastWithLeader?.Leader is not { Name: var formerLeader })
+        if (Loss?.RevokedLeaseEnd is not null || LastWithLeader?.Leader is not { Name: var formerLeader })
         {
             return this;
         }
@@ -128,8 +128,11 @@ public sealed record DcsState
             cluster.VanishedLock is { } vanished && vanished.Key.Name == formerLeader
                 ? vanished.Cause
                 : LockEndCause.Unknown;
-        var isEarly = cause != LockEndCause.Released && at < earliestExpiry;
-        return this with { Loss = new LeaderLoss(at, formerLeader, cause, isEarly) };
+        var loss = Loss ?? new LeaderLoss(at, formerLeader, cause, RevokedLeaseEnd: null);
+
+        // The member key ends with the lease, which can be after an operator has deleted the leader key.
+        var isRevoked = cluster.FindMember(formerLeader) is null && at < lease?.EarliestExpiry;
+        return this with { Loss = isRevoked ? loss with { RevokedLeaseEnd = loss.At + lease?.Ttl } : loss };
     }
 
     internal DcsState WithLeader(ClusterState cluster) =>

@@ -5,5 +5,8 @@ namespace HaAgent.Core.State.Dcs;
 
 /// <summary>Describes how the leader key disappeared.</summary>
 /// <param name="Cause">The cause that the DCS backend reported.</param>
-/// <param name="ExpiredEarly">Whether the lease of another member ended before it could have expired.</param>
-public sealed record LeaderLoss(Instant At, NodeName Leader, LockEndCause Cause, bool ExpiredEarly);
+/// <param name="RevokedLeaseEnd">
+/// Until when the leader may rely on a lease that was revoked; null if it was not. Renewals are not visible, so the
+/// last one may have been just before the revocation.
+/// </param>
+public sealed record LeaderLoss(Instant At, NodeName Leader, LockEndCause Cause, Instant? RevokedLeaseEnd);

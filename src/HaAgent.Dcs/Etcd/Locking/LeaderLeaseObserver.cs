@@ -17,11 +17,10 @@ internal sealed class LeaderLeaseObserver(EtcdConnection connection)
     /// <summary>Allows for the different rates of etcd's clock and the local one. etcd rounds the TTL down.</summary>
     private static readonly TimeSpan Tolerance = TimeSpan.FromMilliseconds(500);
 
-    private volatile Observation? _last;
+    private volatile ObservedLease? _last;
 
-    /// <summary>Returns the earliest time at which the lease of the key can expire; null if that is unknown.</summary>
-    public Instant? GetEarliestExpiry(LeaderKey? key) =>
-        _last is { } last && last.Lease == key?.LeaseId ? last.EarliestExpiry : null;
+    /// <summary>Returns the last reading of the key's lease, or null if there is none.</summary>
+    public ObservedLease? Find(LeaderKey? key) => _last is { } last && last.Id == key?.LeaseId ? last : null;
 
     /// <summary>Makes one attempt to read the lease. After a failure, the previous reading remains valid.</summary>
     public async Task ObserveAsync(LeaseId lease, DcsCall call)
@@ -38,9 +37,11 @@ internal sealed class LeaderLeaseObserver(EtcdConnection connection)
         {
             // During an election, etcd can report an infinite TTL. Its new leader then restarts the granted one.
             var remaining = TimeSpan.FromSeconds(Math.Min(response.TTL, response.GrantedTTL));
-            _last = new Observation(lease, requestedAt + remaining - Tolerance);
+            _last = new ObservedLease(
+                lease,
+                requestedAt + remaining - Tolerance,
+                TimeSpan.FromSeconds(response.GrantedTTL)
+            );
         }
     }
-
-    private sealed record Observation(LeaseId Lease, Instant EarliestExpiry);
 }
