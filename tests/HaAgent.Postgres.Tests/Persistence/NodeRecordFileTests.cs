@@ -23,6 +23,7 @@ public sealed class NodeRecordFileTests
         HighestPosition = new(new(3), new(0xF000_0000_0000_0028)),
         IsUnverified = true,
         HasNewerHistory = true,
+        AllowsTakeover = true,
         Acknowledged = new(new(2), new(0x7_0000_0028)),
         StandbyConfigVersion = new(12),
         HasLostStandbyConfig = true,

@@ -203,7 +203,7 @@ internal static class DecisionCatalog
         .. Kinds<JobSpec.Stop>(DirectoryIncomplete, BootstrapFailed, HandoverStoppingImmediately),
         .. Kinds<Decision.ClearFailoverRequest>(RequestFromRollback),
         .. Kinds<Decision.ReleaseLock>(DataBehind, PrimaryStillAlive, LockFromRollback),
-        .. Kinds<Decision.Wait>(DataUnverified, NewerHistoryKept, PeerHasMoreWal),
+        .. Kinds<Decision.Wait>(DataUnverified, NewerHistoryKept),
         .. Kinds<Decision.WriteConfig>(ReplacingRolledBackConfig),
         .. Kinds<JobSpec.StartReplica>(WriteGateRequiresPromotion),
         .. Kinds<Decision.Fence>(PromotionStalled),
@@ -273,7 +273,7 @@ internal static class DecisionCatalog
             PrimaryMayBeRunning,
             StillReceivingWal
         ),
-        .. Kinds<Decision.Wait>(PrimaryMayBeRunning),
+        .. Kinds<Decision.Wait>(PrimaryMayBeRunning, PeerHasMoreWal),
         .. Kinds<Decision.Wait>(WriteGatePollingMembers, NewerTimelineKnown, PeerIsPrimary, ReclaimingLock),
         .. Kinds<Decision.CancelJob>(PromotionCheckCancelsJob),
         .. Kinds<Decision.ReleaseLock>(PromotionKeepsFailing),
