@@ -122,11 +122,14 @@ internal static class SwitchoverChecks
             return null;
         }
 
-        // The operator may have stopped the server since the last poll.
+        // The operator may have stopped the server since the last poll, which also probes the local WAL receiver.
         var readings = OtherWriters
             .GetServersToPoll(view)
             .Select(server => view.State.Peers.Servers.GetValueOrDefault(server.Name));
-        if (!readings.All(reading => reading?.PolledAt >= request.ReceivedAt))
+        if (
+            view.State.Peers.PollingSince is not null
+            || !readings.All(reading => reading?.PolledAt >= request.ReceivedAt)
+        )
         {
             return new AdmissionResult.PollFirst(Candidates.GetOthers(view));
         }
