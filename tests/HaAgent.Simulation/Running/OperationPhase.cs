@@ -62,7 +62,7 @@ internal sealed class OperationPhase(FaultContext context, Action<FaultKind> inj
         }
 
         yield return WaitForEnd();
-        if (faultCount == 0)
+        if (faultCount == 0 && (request.Kind != OperationKind.Rollout || CanSwitchOver()))
         {
             yield return new(
                 () => Operation!.State == OperationState.Succeeded,
@@ -82,6 +82,12 @@ internal sealed class OperationPhase(FaultContext context, Action<FaultKind> inj
         context.World.Count($"operation: {Operation!.State}");
         yield return new(() => !Operation.IsUnfinished, TimeSpan.Zero, "the operation is complete");
     }
+
+    /// <summary>A switchover needs a synchronous standby, which the sites may rule out for this leader.</summary>
+    private bool CanSwitchOver() =>
+        Cluster.LeaderNode is not { } leader
+        || Cluster.ReadDcs().Sync.Leader.IsNone
+        || Cluster.Nodes.Any(node => node != leader && Cluster.Plan.MayBeSynchronous(node.Name, leader.Name));
 
     private PhaseWait WaitForEnd() => new(() => !Operation!.IsRunning, Timeout, "the operation ends");
 
