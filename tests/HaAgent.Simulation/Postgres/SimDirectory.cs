@@ -77,6 +77,9 @@ internal sealed class SimDirectory
     /// <summary>The branches whose history files the agent has restored from the archive.</summary>
     public HashSet<WalBranch> RestoredHistories { get; } = [];
 
+    /// <summary>Where the last WAL from the archive ended. In PostgreSQL, that is always the end of a segment.</summary>
+    public Lsn RestoredEnd { get; set; }
+
     /// <summary>
     /// The highest timeline ID that a promotion must skip. The real agent writes placeholder history files for this,
     /// and removes them at the next start.

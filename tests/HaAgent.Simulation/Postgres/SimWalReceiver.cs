@@ -356,6 +356,12 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
     /// </summary>
     private void ConfirmIfDiverged(SimServerInstance upstream, WalBranch branch)
     {
+        // The next segment begins after the switch point, so the WAL sender rejects the request for it.
+        if (Directory.Written == Directory.RestoredEnd)
+        {
+            return;
+        }
+
         var source = upstream.Server.Directory;
         var isPrimary = !upstream.IsInRecovery || upstream.Startup.IsPromoting;
         var canStream =
@@ -405,7 +411,7 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
                 archived.Branch.TimelineId > Directory.HighestKnownTimeline
                     ? archived.Branch.TimelineId
                     : Directory.HighestKnownTimeline;
-            Directory.Written = Directory.Flushed = archived.End;
+            Directory.Written = Directory.Flushed = Directory.RestoredEnd = archived.End;
             Replay(archived.End);
             instance.Startup.CheckConsistency();
         }
