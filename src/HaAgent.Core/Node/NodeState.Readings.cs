@@ -42,6 +42,7 @@ public sealed partial record NodeState
         (state, view) => state.TrackDcsRollback(view),
         (state, view) => state.TrackLockOrigin(view),
         (state, view) => state.DiscardObsoleteEvidence(view),
+        (state, view) => state.TrackLostWal(view),
         (state, view) => state.TrackDataRollback(view),
         (state, view) => state.ApplyDcsSnapshot(view),
         (state, view) => state.TrackAbandonedInitializeKey(view.Cluster),

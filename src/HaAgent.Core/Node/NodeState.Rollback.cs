@@ -166,6 +166,9 @@ public sealed partial record NodeState
         return view.IsStoppedAndIdle() ? this : this with { Data = Data.WithoutCleanShutdown() };
     }
 
+    private NodeState TrackLostWal(NodeView view) =>
+        LostWal.FindProvenEnd(view) is { } end ? this with { Data = Data.WithReportedPosition(end, view.At) } : this;
+
     private NodeState TrackDataRollback(NodeView view)
     {
         if (

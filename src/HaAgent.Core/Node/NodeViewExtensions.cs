@@ -298,6 +298,11 @@ internal static class NodeViewExtensions
         return view.GetCatchUpSource(cluster) ?? (view.IsLeaderStillReplaying() ? null : view.GetLeaderUpstream());
     }
 
+    /// <summary>Returns whether this node has detected a rollback of the DCS, or another member reports one.</summary>
+    public static bool IsDcsRollbackSuspected(this NodeView view) =>
+        view.State.Dcs.Rollback is not null
+        || (view.Cluster?.Members.Any(member => member.ReportsDcsRollback && member.Name != view.Self) ?? false);
+
     /// <summary>Returns whether <c>/history</c> shows that the cluster has left a timeline before a position.</summary>
     public static bool IsPastSwitchPoint(this NodeView view, WalPosition position) =>
         (view.Cluster?.History ?? []).Any(line =>

@@ -86,7 +86,7 @@ internal sealed class StatusPublisher(
             Settings = view.Settings,
             LeaseTerms = view.LeaseTerms,
             Cluster = view.Cluster,
-            IsDcsRolledBack = Eligibility.IsDcsRollbackSuspected(view),
+            IsDcsRolledBack = view.IsDcsRollbackSuspected(),
             LastCluster = _lastSnapshot?.Cluster,
             LastClusterValidUntil = _lastSnapshot is { AsOf: var asOf } ? asOf + view.Settings.Ttl : default,
             LastReplicationState = GetLastReplicationState(view),

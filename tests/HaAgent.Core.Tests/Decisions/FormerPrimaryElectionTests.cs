@@ -28,4 +28,26 @@ public class FormerPrimaryElectionTests
 
         Assert.Equal(expected, obstacle?.Id);
     }
+
+    [Theory]
+    [InlineData(0u, null)]
+    [InlineData(400u, ReasonId.DataBehind)]
+    public void RemembersLostWal_WhenStandbyStops(uint lostBytes, ReasonId? expected)
+    {
+        var sent = new Lsn(Given.DefaultLsn.Value + lostBytes);
+        var given = Given
+            .Replica("a")
+            .WithSyncStandbys(0, "b")
+            .WithLeaderLost()
+            .WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { Position = sent })] })
+            .WithState(s => s with { Divergence = s.Divergence.WithPrimaryTimeline(new(1)) });
+        var sql = given.Build().Sql()! with { ReplicationState = ReplicationState.None };
+        given = given.With(view => view with { Postgres = view.Postgres with { Sql = sql } });
+        var withNodeRecord = StateAfter.Readings(given);
+        var state = StateAfter.Readings(given.WithState(_ => withNodeRecord));
+
+        var alone = given.WithState(_ => state).WithCluster(c => c with { Members = [] });
+
+        Assert.Equal(expected, Eligibility.CheckData(alone)?.Id);
+    }
 }

@@ -183,7 +183,7 @@ internal static class EarlyTakeoverPolicy
             { Settings.Sync.Mode: SyncMode.Off } => "synchronous_mode is off",
             { Settings.Pause: true } => "the cluster is paused",
             { State.Dcs.ShortTiming.BlockingMember: { IsNone: false } name } => $"{name} runs Patroni",
-            _ when Eligibility.IsDcsRollbackSuspected(view) => "the DCS was rolled back",
+            _ when view.IsDcsRollbackSuspected() => "the DCS was rolled back",
             _ when view.GetFailoverRequest() is not null => "a switchover or a manual failover is in progress",
             _ when view.IsCuttingOver() => "a restore or an upgrade is in progress",
             _ => null,

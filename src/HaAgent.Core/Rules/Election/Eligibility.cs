@@ -23,11 +23,6 @@ internal static class Eligibility
     public static bool IsManualFailoverCandidate(NodeView view) =>
         view.IsRequestedCandidate() && view.GetFailoverRequest() is { IsSwitchover: false };
 
-    /// <summary>Returns whether this node has detected a rollback of the DCS, or another member reports one.</summary>
-    public static bool IsDcsRollbackSuspected(NodeView view) =>
-        view.State.Dcs.Rollback is not null
-        || (view.Cluster?.Members.Any(member => member.ReportsDcsRollback && member.Name != view.Self) ?? false);
-
     /// <summary>
     /// Checks whether this node is allowed to try to acquire the lock now. These checks also apply to the candidate
     /// that a switchover or failover request names, except that this candidate ignores
@@ -151,7 +146,7 @@ internal static class Eligibility
             yield return behindOwnRecord;
         }
 
-        if (CheckOwnTimeline(view) is { } behindPeer)
+        if (LostWal.CheckOwnTimeline(view) is { } behindPeer)
         {
             yield return behindPeer;
         }
@@ -228,12 +223,6 @@ internal static class Eligibility
     public static IEnumerable<(NodeName Name, PeerResponse.Answered Answer)> GetFreshResponses(NodeView view) =>
         GetResponses(view).Where(peer => Candidates.IsFresh(view, peer.Name, since: default));
 
-    /// <summary>Returns a replica's position, including the WAL in its files that it has yet to replay.</summary>
-    public static Lsn GetEndOfLocalWal(NodeView view) =>
-        view.Sql() is { IsReplayingLocalWal: true } sql && view.State.Data.EndOfFiles.Timeline == sql.Timeline
-            ? Lsn.Max(sql.Position, view.State.Data.EndOfFiles.Lsn)
-            : view.Position();
-
     public static bool IsDiverged(PeerResponse.Answered response) => response.State == PostgresState.Diverged;
 
     private static bool IsBehindMembersOnNewerTimeline(NodeView view) =>
@@ -259,42 +248,9 @@ internal static class Eligibility
         }
 
         var isInherited = view.HasLeaderKey() && view.State.Leadership.Origin == LockOrigin.Inherited;
-        return (isInherited || IsDcsRollbackSuspected(view)) && !response.Tags.NoFailover
+        return (isInherited || view.IsDcsRollbackSuspected()) && !response.Tags.NoFailover
             ? response.Timeline
             : Timeline.Unknown;
-    }
-
-    /// <summary>
-    /// Checks that no other member has more WAL on a timeline that this server wrote as primary. If a member does, this
-    /// server has lost WAL.
-    /// </summary>
-    private static Reason? CheckOwnTimeline(NodeView view)
-    {
-        if (
-            view.Sql() is not { InRecovery: true, Position.IsKnown: true } sql
-            || sql.Timeline != view.State.Divergence.LastPrimaryTimeline
-        )
-        {
-            return null;
-        }
-
-        var ahead = view.Cluster?.Members.FirstOrDefault(member =>
-            member is { IsRunning: true, Position.IsKnownRecordEnd: true }
-            && member.Name != view.Self
-            && member.Timeline == sql.Timeline
-            && member.Position > GetEndOfLocalWal(view)
-        );
-        return ahead is null
-            ? null
-            : new Reason(
-                ReasonId.PeerHasMoreWal,
-                new Facts
-                {
-                    Node = ahead.Name,
-                    LocalLsn = sql.Position,
-                    OtherLsn = ahead.Position,
-                }
-            );
     }
 
     /// <summary>A member that was down during the demotion of its cluster learns of it from the others.</summary>

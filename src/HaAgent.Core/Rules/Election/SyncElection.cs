@@ -28,9 +28,7 @@ internal static class SyncElection
     /// clears <c>/sync</c>.
     /// </remarks>
     public static bool IsSyncKeyBinding(NodeView view) =>
-        view.MustRespectSyncKey()
-        && view.Cluster is { Sync.IsActive: true }
-        && !Eligibility.IsDcsRollbackSuspected(view);
+        view.MustRespectSyncKey() && view.Cluster is { Sync.IsActive: true } && !view.IsDcsRollbackSuspected();
 
     /// <summary>Returns whether this node cannot be elected because it is not a synchronous standby.</summary>
     public static bool MayLackCommits(NodeView view) => MayLackCommits(view, view.Self);
@@ -129,7 +127,7 @@ internal static class SyncElection
     /// </remarks>
     public static int CountMissingVotes(NodeView view)
     {
-        if (Eligibility.IsDcsRollbackSuspected(view))
+        if (view.IsDcsRollbackSuspected())
         {
             return view.Settings.Sync.IsOn ? CountMissingVotesAfterRollback(view) : 0;
         }

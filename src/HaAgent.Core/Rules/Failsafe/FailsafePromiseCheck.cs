@@ -15,7 +15,7 @@ internal static class FailsafePromiseCheck
 {
     /// <summary>
     /// Rejects the request if this node might be accepting writes or is about to accept them, or if a member other than
-    /// the requester holds the leader lock.
+    /// the requester holds the leader lock or was the last primary.
     /// </summary>
     /// <remarks>
     /// This node cannot win the lock unnoticed during the check: while its own request for the lock is pending, rule
@@ -43,8 +43,31 @@ internal static class FailsafePromiseCheck
             return new AdmissionResult.Rejected(RequestOutcome.Unavailable, "About to run as a leader");
         }
 
-        return view.HasOtherLeader() && view.LeaderName() != requester
-            ? new AdmissionResult.Rejected(RequestOutcome.Unavailable, $"{view.LeaderName()} holds the leader key")
+        if (view.HasOtherLeader() && view.LeaderName() != requester)
+        {
+            return new AdmissionResult.Rejected(
+                RequestOutcome.Unavailable,
+                $"{view.LeaderName()} holds the leader key"
+            );
+        }
+
+        return HasBeenSucceeded(view, requester)
+            ? new AdmissionResult.Rejected(RequestOutcome.Unavailable, "another member has been promoted since")
             : new AdmissionResult.Admitted();
+    }
+
+    /// <summary>
+    /// Returns whether another member was the last primary. The requester's history has then been abandoned, and its
+    /// copy of <c>/failsafe</c> may lack members that can be elected.
+    /// </summary>
+    private static bool HasBeenSucceeded(NodeView view, NodeName requester)
+    {
+        if (view.Cluster is not { Leader: null } cluster || view.IsDcsRollbackSuspected())
+        {
+            return false;
+        }
+
+        var promoted = cluster.Timelines.Reservation?.Member;
+        return cluster.Status.Primary is { } primary && primary.Name == promoted && promoted != requester;
     }
 }

@@ -219,7 +219,7 @@ internal static class CrashHandoverRules
         }
 
         var wasJustPromoted = view.At < view.State.Server.PromotedAt + MinTimeSincePromotion;
-        return !wasJustPromoted && !Eligibility.IsDcsRollbackSuspected(view) && SlotCopies.DescribeLoss(view) is null;
+        return !wasJustPromoted && !view.IsDcsRollbackSuspected() && SlotCopies.DescribeLoss(view) is null;
     }
 
     /// <summary>Returns the standby that should win the election, or null if the lock must not be released.</summary>

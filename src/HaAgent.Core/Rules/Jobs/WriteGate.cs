@@ -201,7 +201,7 @@ internal static class WriteGate
         ];
 
     private static Reason? CheckDcsRollback(NodeView view) =>
-        view.State.Leadership.Origin == LockOrigin.Inherited && Eligibility.IsDcsRollbackSuspected(view)
+        view.State.Leadership.Origin == LockOrigin.Inherited && view.IsDcsRollbackSuspected()
             ? ReasonId.LockFromRollback
             : null;
 
@@ -255,7 +255,7 @@ internal static class WriteGate
             return ReasonId.SyncStateUnproven;
         }
 
-        var end = Eligibility.GetEndOfLocalWal(view);
+        var end = LostWal.GetEndOfLocalWal(view);
         var optime = view.Cluster?.Status.Optime ?? Lsn.Unknown;
         if (optime.IsKnownRecordEnd && optime > end)
         {

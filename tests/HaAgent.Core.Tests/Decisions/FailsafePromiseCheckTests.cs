@@ -1,0 +1,34 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Rules.Failsafe;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Core.Tests.Decisions;
+
+/// <summary>Tests the request of the primary a for a promise from b, while the DCS shows no leader.</summary>
+public class FailsafePromiseCheckTests
+{
+    [Theory]
+    [InlineData("a", "a", true)]
+    [InlineData("a", "c", true)] // a was cut off before it could write /status.
+    [InlineData("c", "a", true)] // The promotion of c has failed.
+    [InlineData("c", "c", false)]
+    public void Promises_UnlessAnotherMemberWasTheLastPrimary(string reservedBy, string lastPrimary, bool isAdmitted)
+    {
+        var from = new WalPosition(new(1), Given.DefaultLsn);
+        var given = Given
+            .Replica()
+            .WithLeaderLost()
+            .With(view => view with { Settings = view.Settings with { Failsafe = true } })
+            .WithCluster(c => c with { Status = c.Status with { Primary = new(new(lastPrimary), ConnUrl: null) } })
+            .WithCluster(c =>
+                c with
+                {
+                    Timelines = c.Timelines.Reserve(new(reservedBy), from, new(2), isForced: false),
+                }
+            );
+
+        var result = FailsafePromiseCheck.Evaluate(given, requester: new("a"));
+
+        Assert.Equal(isAdmitted, result is AdmissionResult.Admitted);
+    }
+}
