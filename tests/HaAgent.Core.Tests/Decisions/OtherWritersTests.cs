@@ -83,6 +83,21 @@ public class OtherWritersTests
         Assert.Equal([primary], OtherWriters.GetServersToPoll(given));
     }
 
+    [Theory]
+    [InlineData(true, 1000, ReasonId.StillReceivingWal)]
+    [InlineData(false, 0, ReasonId.WaitingForPeers)]
+    [InlineData(false, 1000, ReasonId.AcquiringAsBestCandidate)]
+    public void UsesReportOfStreamingReplica_WhenPrimaryIsUnreachable(bool reports, int elapsedMs, ReasonId expected)
+    {
+        var lostAt = Given.Now - TimeSpan.FromMilliseconds(elapsedMs);
+        var given = Candidate()
+            .WithPeer("c", Given.DefaultLsn.Value, change: peer => peer with { IsStreaming = true })
+            .WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { ReportsUnfencedPrimary = reports })] })
+            .WithState(s => s.With(new() { Loss = s.Dcs.Loss! with { At = lostAt } }));
+
+        Assert.Equal(expected, Decider.Decide(given).Decision.Reason.Id);
+    }
+
     [Fact]
     public void AcquiresLockAtOnce_WhenLeaseOfStoppedMemberIsRevoked() =>
         Create(Stopped)

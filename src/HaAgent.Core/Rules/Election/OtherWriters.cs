@@ -77,6 +77,16 @@ internal static class OtherWriters
     public static IEnumerable<ServerAddress> GetServersToPoll(NodeView view) =>
         GetPreviousPrimaries(view).Where(server => server.ConnUrl is not null);
 
+    /// <summary>Returns whether this replica streams from a previous primary whose role it has to query.</summary>
+    public static bool MustQueryUpstream(NodeView view) =>
+        GetServersToPoll(view).Any(server => IsStreamingFrom(view, server.Name) && GetServerState(view, server.Name) is null);
+
+    /// <summary>Returns what this node publishes as <see cref="Member.ReportsUnfencedPrimary"/>.</summary>
+    /// <remarks>Streaming alone proves nothing, because a WAL receiver stays connected to a lost host.</remarks>
+    public static bool StreamsFromUnfencedPrimary(NodeView view) =>
+        view.IsLeaderless()
+        && view.State.Peers.Servers.Values.Any(server => server.State == RemoteServerState.Primary && IsStreamingFrom(view, server.Name));
+
     /// <summary>
     /// Returns the last leader and the last primary. They differ if the lock has changed hands without a promotion.
     /// </summary>
@@ -169,6 +179,7 @@ internal static class OtherWriters
         var evidence = server switch
         {
             RemoteServerState.Standby => InRecovery,
+            _ when !isStopped && server != RemoteServerState.Stopped && IsReportedByReplica(view) => ServerReportsPrimary,
             _ when !isStopped && IsReceivingWal(view) => WalArrives,
             null when address.ConnUrl is not null && MustAwaitQuery(view, name, isAgentDown) => NotPolled,
             _ when isStopped => Stopped,
@@ -178,8 +189,20 @@ internal static class OtherWriters
             RemoteServerState.Stopped => Stopped,
             _ => view.IsPaused() && view.IsLeaderless() ? NotFencedInPause : NoLease,
         };
-        return new(name, evidence, evidence == LeaseEndedEarly ? leaseEnd : null);
+
+        // If the query has failed at once, the replicas that still reach the server have had no time to report it.
+        var reportsDueAt = view.State.Dcs.Loss?.At + Candidates.GetFormerLeaderTimeout(view);
+        var awaitsReports = view.IsLeaderless() && view.At < reportsDueAt && IsOtherReplicaConnected(view, name, server);
+        return evidence switch
+        {
+            NoLease when awaitsReports => new(name, NotPolled, reportsDueAt),
+            LeaseEndedEarly => new(name, evidence, leaseEnd),
+            _ => new(name, evidence),
+        };
     }
+
+    private static bool IsReportedByReplica(NodeView view) =>
+        view.Cluster?.Members.Any(member => member.ReportsUnfencedPrimary && member.Name != view.Self) == true;
 
     private static PeerResponse? GetAgentResponse(NodeView view, NodeName name) =>
         Candidates.IsFresh(view, name, since: default) ? Candidates.GetReading(view, name)?.Response : null;

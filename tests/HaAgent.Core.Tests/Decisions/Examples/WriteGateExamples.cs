@@ -214,6 +214,11 @@ internal static class WriteGateExamples
                     }
                 )
         ),
+        Expect<PollPeers>(
+            ReasonId.PollingPeers,
+            "During a pause, a replica still streams from the primary whose lease has expired",
+            FollowingOldLeader(Given.Replica().Paused().WithLeaderLost())
+        ),
         Expect<Wait>(
             ReasonId.StillReceivingWal,
             "The leader's lease has expired, and its commits still arrive",
