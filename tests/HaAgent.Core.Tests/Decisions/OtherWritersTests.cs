@@ -1,6 +1,8 @@
 using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Election;
+using HaAgent.Core.Rules.Requests;
 using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Requests;
 using HaAgent.Core.State.Server;
@@ -99,6 +101,20 @@ public class OtherWritersTests
     }
 
     [Fact]
+    public void RejectsReinit_BesideSecondPrimary() =>
+        Assert.StartsWith(
+            "c runs as a second primary",
+            Assert.IsType<AdmissionResult.Rejected>(Reinitialization.Evaluate(WithSecondPrimary(Given.Replica()), force: true)).Text,
+            StringComparison.Ordinal
+        );
+
+    [Fact]
+    public void KeepsData_WhenSecondPrimaryAppearsDuringReinit() =>
+        WithSecondPrimary(Given.Stopped("b").WithLeader("a"))
+            .WithState(s => s.Apply(new ProcedureStarted(new Reinitialization(FromLeader: false))))
+            .AssertDecision<Decision.Wait>(ReasonId.PrimaryStillAlive);
+
+    [Fact]
     public void AcquiresLockAtOnce_WhenLeaseOfStoppedMemberIsRevoked() =>
         Create(Stopped)
             .WithLeaderLost(early: true)
@@ -144,6 +160,8 @@ public class OtherWritersTests
 
     private static AppliedConfiguration FollowingA =>
         new(Pid: 4711, AsPrimary: false, new(A, "postgres://a"), SettingsVersion: 0);
+
+    private static Given WithSecondPrimary(Given given) => given.WithPeer("c", Given.DefaultLsn.Value, inRecovery: false);
 
     private static Given WithExpiredLeader() =>
         Given

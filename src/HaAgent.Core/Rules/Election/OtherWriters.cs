@@ -9,7 +9,7 @@ namespace HaAgent.Core.Rules.Election;
 
 /// <summary>
 /// Answers whether the server of another member may accept writes. Every election, promotion, start as primary and
-/// automatic repair asks here.
+/// repair asks here.
 /// </summary>
 /// <remarks>See docs/adr/0095-other-writers.md.</remarks>
 internal static class OtherWriters

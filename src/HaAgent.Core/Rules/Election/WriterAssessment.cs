@@ -46,7 +46,7 @@ internal enum WriterCheck
     /// <summary>Become writable under a lock whose acquisition has passed one of the checks above.</summary>
     Elected,
 
-    /// <summary>Rewind or remove the local data automatically.</summary>
+    /// <summary>Rewind or remove the local data.</summary>
     Repair,
     StandbyLeader,
 }

@@ -25,7 +25,7 @@ internal static class ReinitializationRules
     [
         new("O45", "Wait to be removed from the synchronous standbys before reinitializing.", WaitForSyncRelease),
         new("O50", "Stop the replica if another member is the running primary.", StopReplica),
-        new("O60", "Remove the data directory if another member is the running primary.", RemoveDataDirectory),
+        new("O60", "Remove the data directory if the leader is the only running primary.", RemoveDataDirectory),
         new("O65", "Keep the data directory until the leader is running as primary.", WaitForPrimary),
         new("O70", "Create the new replica.", CreateReplica),
     ];
@@ -53,7 +53,7 @@ internal static class ReinitializationRules
         }
 
         var job = new JobSpec.Discard(DiscardReason.Requested, primary, view.Cluster?.Initialize ?? "");
-        return JobDecisions.StartRepair(
+        return RepairRules.WaitForOtherPrimary(view, primary) ?? JobDecisions.StartRepair(
             view,
             job,
             new Reason(ReasonId.ReinitRemovingData, new Facts { Node = primary.Name })

@@ -141,15 +141,13 @@ internal static class RepairRules
     private static Decision? WaitForSinglePrimary(NodeView view)
     {
         var wouldChangeData = ShouldRewind(view) || (view.HasDiverged() && IsRepairAllowed(view));
-        if (!wouldChangeData || view.GetRunningPrimary() is not { } leader)
-        {
-            return null;
-        }
+        return wouldChangeData && view.GetRunningPrimary() is { } leader ? WaitForOtherPrimary(view, leader) : null;
+    }
 
-        return OtherWriters.FindObstacle(view, WriterCheck.Repair, leader.Name) is { } other
+    internal static Decision? WaitForOtherPrimary(NodeView view, Upstream leader) =>
+        OtherWriters.FindObstacle(view, WriterCheck.Repair, leader.Name) is { } other
             ? new Wait(other.ToReason(view.At), view.At + Candidates.MaxResponseAge)
             : null;
-    }
 
     private static Decision? Rewind(NodeView view)
     {

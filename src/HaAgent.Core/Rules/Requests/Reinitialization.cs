@@ -1,6 +1,7 @@
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Election;
 using HaAgent.Core.State.Requests;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Server;
@@ -84,6 +85,11 @@ public sealed record Reinitialization(bool FromLeader) : Procedure
         if (view.MayBeWritable())
         {
             return "PostgreSQL may be running as primary here, can not reinitialize. Stop PostgreSQL first";
+        }
+
+        if (OtherWriters.FindObstacle(view, WriterCheck.Repair, view.LeaderName()) is { } other)
+        {
+            return $"{other.Description} runs as a second primary, can not reinitialize. Stop PostgreSQL there first";
         }
 
         if (view.GetRemotePrimary() is { HasAddress: false })
