@@ -171,9 +171,12 @@ public sealed partial record NodeState
 
     private NodeState TrackDataRollback(NodeView view)
     {
+        // Until a bootstrap has registered its cluster, the DCS may still have the keys of an earlier one.
+        var isUnregistered = Procedure is Bootstrap && view.Cluster is not { HasValidInitialize: true };
+        var mayBeOtherCluster = isUnregistered || view.HasSystemIdMismatch();
         if (
             view.Directory() is not { IsUnfinished: false } directory
-            || view.HasSystemIdMismatch()
+            || mayBeOtherCluster
             || view.GetHold() is { StopsServers: true }
         )
         {

@@ -128,10 +128,9 @@ internal sealed class DcsEffects(
     public void WriteInitialize(NodeView view, Decision.WriteInitializeKey write) =>
         StartWrite("initialize", async () =>
         {
-            // A cluster that is bootstrapped from a backup can repeat the identifier and the timelines of the old one.
-            if (view is { State.Procedure: Bootstrap, Cluster.Deposed.IsEmpty: false })
+            foreach (var record in GetRecordsOfEarlierCluster(view))
             {
-                var outcome = await DeleteAsync(view, DcsRecord.Deposed, view.Cluster.DeposedVersion);
+                var outcome = await DeleteAsync(view, record, expected: null);
                 if (outcome != WriteOutcome.Written)
                 {
                     return outcome;
@@ -209,6 +208,23 @@ internal sealed class DcsEffects(
             request.Site
         );
         StartWrite("failover", () => WriteAsync(view, DcsRecord.Failover, value, request.Version));
+    }
+
+    /// <summary>Returns the keys whose LSNs and timelines a new cluster would mistake for its own.</summary>
+    private static IEnumerable<DcsRecord> GetRecordsOfEarlierCluster(NodeView view)
+    {
+        if (view is not { State.Procedure: Bootstrap, Cluster: { } cluster })
+        {
+            return [];
+        }
+
+        (DcsRecord Record, bool Exists)[] keys =
+        [
+            (DcsRecord.Deposed, !cluster.Deposed.IsEmpty),
+            (DcsRecord.Status, cluster.Status.Raw is not null),
+            (DcsRecord.History, cluster.History is { IsEmpty: false }),
+        ];
+        return keys.Where(key => key.Exists).Select(key => key.Record);
     }
 
     private static Instant GetDeadline(NodeView view) => view.At + view.Settings.RetryTimeout;
