@@ -14,6 +14,9 @@ namespace HaAgent.Diagnostics.Explanations;
 /// <remarks>This class decides nothing. It only looks up the values that the rule has compared.</remarks>
 internal static class ConditionText
 {
+    /// <summary>The actual value in the condition of a member that has found the previous primary running.</summary>
+    public const string StillWrites = "still accepts writes or sends WAL";
+
     /// <summary>The rule by which the leader checks the candidates of a switchover or manual failover.</summary>
     private static readonly Rule TakeoverRule = GetRule(SwitchoverRules.ClearIfNoCandidate);
 
@@ -155,7 +158,7 @@ internal static class ConditionText
             ),
             ReasonId.StillReceivingWal => (
                 "previous primary",
-                "still accepts writes or sends WAL",
+                StillWrites,
                 "stopped on its host"
             ),
             ReasonId.PrimaryMayBeRunning => ("previous primary", "may not have been fenced", "stopped on its host"),

@@ -204,6 +204,12 @@ public sealed class DryRun
         }
 
         var view = CreateView(Leader.IsNone ? _key.Candidate : Leader);
+        var conditions = _survey.GetReport(view.Self).Knowledge?.FailedConditions ?? [];
+        if (conditions.Any(condition => condition.Actual == ConditionText.StillWrites))
+        {
+            return Fail("The request would be rejected: the previous primary still accepts writes or sends WAL. Stop PostgreSQL on its host, or power that host off.");
+        }
+
         if (IsHandover)
         {
             DescribeCandidates(view);

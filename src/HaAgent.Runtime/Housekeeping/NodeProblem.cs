@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.EarlyTakeover;
 using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Rules.Promotion;
 using HaAgent.Core.Rules.Repair;
@@ -233,10 +234,39 @@ internal static class NodeProblem
             Detail = FailureCause.Quote(error),
         };
 
-    private static Finding? FindPauseProblem(NodeView view) =>
-        view.IsPaused() && view.IsLeaderlessFor(NormalElectionTime)
-            ? AskOperator(view, ElectionBlocked, "no leader is elected during a pause", Waits.Pause, view.Self)
-            : null;
+    private static Finding? FindPauseProblem(NodeView view)
+    {
+        if (!view.IsPaused())
+        {
+            return null;
+        }
+
+        if (!view.IsRunning() && EarlyTakeoverPolicy.CheckDeposed(view) is { } deposed)
+        {
+            return Report(view, CannotLead, deposed, view.Self);
+        }
+
+        if (!view.IsLeaderlessFor(NormalElectionTime))
+        {
+            return null;
+        }
+
+        var writer = OtherWriters.FindObstacle(view, ElectionRules.GetWriterCheck(view));
+        if (writer is null || !view.IsRequestedCandidate())
+        {
+            return AskOperator(view, ElectionBlocked, "no leader is elected during a pause", Waits.Pause, view.Self);
+        }
+
+        // Each new poll makes the evidence NotPolled for a moment, which must not change the text.
+        var isUnreachable = writer.Evidence is WriterEvidence.NotFencedInPause or WriterEvidence.NotPolled;
+        return isUnreachable && !Eligibility.IsManualFailoverCandidate(view)
+            ? ElectionBlocked.Critical(
+                $"the switchover waits, because {writer.Description} does not respond and is not fenced during a pause",
+                "Make sure that its PostgreSQL is stopped. Then fail over, or resume the cluster.",
+                new AdviceCommands(view.Scope, view.Self).Failover()
+            )
+            : Report(view, ElectionBlocked, writer.ToReason(view.At), view.Self);
+    }
 
     private static Finding? FindDelayedPromotion(NodeView view, AdviceCommands commands) =>
         PromotionDeadline.DescribeProblem(view) is { } cause

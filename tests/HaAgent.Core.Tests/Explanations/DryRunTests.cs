@@ -2,6 +2,7 @@ using HaAgent.Core.Node;
 using HaAgent.Core.State.Requests;
 using HaAgent.Core.State.Sync;
 using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
@@ -37,6 +38,20 @@ public class DryRunTests
             ["fault [a]: PgBouncer does not respond.", "fault [b]: floating IP address: not permitted."],
             result.Checks.Where(check => check.Status == DryRunStatus.Warning).Select(check => check.Text)
         );
+    }
+
+    [Fact]
+    public void PredictsRejection_WhenCandidateHasFoundThePreviousPrimaryRunning()
+    {
+        var candidate = Given
+            .Replica()
+            .WithLeaderLost()
+            .WithCluster(c => c with { Members = c.Members.RemoveAll(member => member.Name.Value == "a") })
+            .WithPeerServer("a", RemoteServerState.Primary);
+
+        var result = Evaluate(Healthy(candidate).WithKnowledgeOf(candidate), new OperatorRequest.Failover(new("b")));
+
+        Assert.Contains("The request would be rejected", result.Summary, StringComparison.Ordinal);
     }
 
     [Fact]
