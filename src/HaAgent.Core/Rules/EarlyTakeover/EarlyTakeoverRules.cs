@@ -97,15 +97,8 @@ internal static class EarlyTakeoverRules
             && (member.CanRewind || peer.Position <= view.Position());
     }
 
-    private static Decision? PollIfStale(NodeView view, ImmutableArray<PeerAddress> peers, HostSuspicion suspicion)
-    {
-        if (Candidates.AreFresh(view, peers, since: suspicion.First.EndedAt))
-        {
-            return null;
-        }
-
-        return view.State.Peers.PollingSince is null
-            ? new PollPeers(peers, PollTimeout, ReasonId.EarlyTakeoverPolling)
-            : new Wait(ReasonId.WaitingForPeers);
-    }
+    private static Decision? PollIfStale(NodeView view, ImmutableArray<PeerAddress> peers, HostSuspicion suspicion) =>
+        Candidates.AreFresh(view, peers, since: suspicion.First.EndedAt)
+            ? null
+            : Candidates.Poll(view, peers, PollTimeout, ReasonId.EarlyTakeoverPolling);
 }

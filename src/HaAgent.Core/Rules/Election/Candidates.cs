@@ -156,9 +156,12 @@ internal static class Candidates
         && view.At >= pollStart + GetFormerLeaderTimeout(view);
 
     /// <summary>Returns the decision to poll the other candidates, or to wait for the poll in progress.</summary>
-    public static Decision PollOthers(NodeView view) =>
+    public static Decision PollOthers(NodeView view) => Poll(view, GetOthers(view), PollTimeout, ReasonId.PollingPeers);
+
+    /// <summary>Returns the decision to poll the members, or to wait for the poll in progress.</summary>
+    public static Decision Poll(NodeView view, ImmutableArray<PeerAddress> peers, TimeSpan timeout, Reason reason) =>
         view.State.Peers.PollingSince is null
-            ? new Decision.PollPeers(GetOthers(view), PollTimeout, ReasonId.PollingPeers)
+            ? new Decision.PollPeers(peers, timeout, reason)
             : new Decision.Wait(ReasonId.WaitingForPeers, GetNextCheckTime(view));
 
     /// <summary>
