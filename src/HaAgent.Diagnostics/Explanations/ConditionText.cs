@@ -156,11 +156,7 @@ internal static class ConditionText
                 $"the primary may reclaim the lock for another {FormatSeconds(facts.Remaining)}",
                 "a wait of one ttl"
             ),
-            ReasonId.StillReceivingWal => (
-                "previous primary",
-                StillWrites,
-                "stopped on its host"
-            ),
+            ReasonId.StillReceivingWal => ("previous primary", StillWrites, "stopped on its host"),
             ReasonId.PrimaryMayBeRunning => ("previous primary", "may not have been fenced", "stopped on its host"),
             ReasonId.LeaseExpiredEarly => (
                 "revoked lease",

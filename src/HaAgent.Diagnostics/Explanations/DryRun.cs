@@ -207,7 +207,9 @@ public sealed class DryRun
         var conditions = _survey.GetReport(view.Self).Knowledge?.FailedConditions ?? [];
         if (conditions.Any(condition => condition.Actual == ConditionText.StillWrites))
         {
-            return Fail("The request would be rejected: the previous primary still accepts writes or sends WAL. Stop PostgreSQL on its host, or power that host off.");
+            return Fail(
+                "The request would be rejected: the previous primary still accepts writes or sends WAL. Stop PostgreSQL on its host, or power that host off."
+            );
         }
 
         if (IsHandover)

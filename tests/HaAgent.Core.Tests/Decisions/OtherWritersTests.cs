@@ -8,6 +8,7 @@ using HaAgent.Core.State.Requests;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
+using HaAgent.Runtime.Housekeeping;
 using static HaAgent.Core.Rules.Election.WriterEvidence;
 
 namespace HaAgent.Core.Tests.Decisions;
@@ -94,7 +95,12 @@ public class OtherWritersTests
         var lostAt = Given.Now - TimeSpan.FromMilliseconds(elapsedMs);
         var given = Candidate()
             .WithPeer("c", Given.DefaultLsn.Value, change: peer => peer with { IsStreaming = true })
-            .WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { ReportsUnfencedPrimary = reports })] })
+            .WithCluster(c =>
+                c with
+                {
+                    Members = [.. c.Members.Select(m => m with { ReportsUnfencedPrimary = reports })],
+                }
+            )
             .WithState(s => s.With(new() { Loss = s.Dcs.Loss! with { At = lostAt } }));
 
         Assert.Equal(expected, Decider.Decide(given).Decision.Reason.Id);
@@ -104,7 +110,11 @@ public class OtherWritersTests
     public void RejectsReinit_BesideSecondPrimary() =>
         Assert.StartsWith(
             "c runs as a second primary",
-            Assert.IsType<AdmissionResult.Rejected>(Reinitialization.Evaluate(WithSecondPrimary(Given.Replica()), force: true)).Text,
+            Assert
+                .IsType<AdmissionResult.Rejected>(
+                    Reinitialization.Evaluate(WithSecondPrimary(Given.Replica()), force: true)
+                )
+                .Text,
             StringComparison.Ordinal
         );
 
@@ -113,6 +123,20 @@ public class OtherWritersTests
         WithSecondPrimary(Given.Stopped("b").WithLeader("a"))
             .WithState(s => s.Apply(new ProcedureStarted(new Reinitialization(FromLeader: false))))
             .AssertDecision<Decision.Wait>(ReasonId.PrimaryStillAlive);
+
+    [Theory]
+    [InlineData(nameof(NotFencedInPause))]
+    [InlineData(nameof(NotPolled))]
+    public void NamesTheWayOut_WhenSwitchoverWaitsInPause(string evidence)
+    {
+        var lostAt = Given.Now - TimeSpan.FromSeconds(30);
+        var given = Create(Enum.Parse<WriterEvidence>(evidence))
+            .Paused()
+            .WithFailoverRequest("a", "b")
+            .WithState(s => s.With(new() { RegisteredSince = lostAt, Loss = s.Dcs.Loss! with { At = lostAt } }));
+
+        Assert.Matches("^the switchover waits, because a .*resume.*failover", NodeProblem.Describe(given));
+    }
 
     [Fact]
     public void AcquiresLockAtOnce_WhenLeaseOfStoppedMemberIsRevoked() =>
@@ -161,7 +185,8 @@ public class OtherWritersTests
     private static AppliedConfiguration FollowingA =>
         new(Pid: 4711, AsPrimary: false, new(A, "postgres://a"), SettingsVersion: 0);
 
-    private static Given WithSecondPrimary(Given given) => given.WithPeer("c", Given.DefaultLsn.Value, inRecovery: false);
+    private static Given WithSecondPrimary(Given given) =>
+        given.WithPeer("c", Given.DefaultLsn.Value, inRecovery: false);
 
     private static Given WithExpiredLeader() =>
         Given

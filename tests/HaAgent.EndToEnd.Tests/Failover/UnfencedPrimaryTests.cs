@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Failover;
 
@@ -87,6 +88,40 @@ public class UnfencedPrimaryTests : DataLossTestBase
         await oldPrimary.RunPgCtlAsync("stop", "-m", "fast");
         (await Cluster.Ctl.RunAsync(failover)).EnsureSuccess();
         await AssertWritableAsync(replica.Name);
+    }
+
+    [Fact]
+    [Slow]
+    public async Task PromotesNoCascadedReplica_WhileOnlyItsUpstreamReachesTheIdlePrimary()
+    {
+        Assert.SkipWhen(await TestNetwork.GetUnavailableReasonAsync() is not null, "This test must create a network.");
+        await using var network = await TestNetwork.CreateAsync(["a", "b", "c"]);
+        var oldPrimary = await StartAsync(TwoNodes with { Nodes = 3, Network = network, UseWitness = false });
+        var replicas = Cluster.Nodes.Where(node => node != oldPrimary).ToList();
+        var (upstream, cascaded) = (replicas[0], replicas[1]);
+        SetTags(upstream, new() { ["nofailover"] = true });
+        SetTags(cascaded, new() { ["replicatefrom"] = upstream.Name });
+        await Eventually.HoldsAsync("the replica is cascaded", LongTimeout, async () =>
+            await upstream.QueryAsync("SELECT state FROM pg_stat_replication") == "streaming"
+        );
+
+        await network.IsolateFromHostAsync(cascaded.Name, oldPrimary.Name);
+        await oldPrimary.KillAgentAndGuardAsync();
+        await Eventually.HoldsAsync("the lease has expired", RecoveryTimeout, () =>
+            cascaded.FindDecisions("R70").Any()
+        );
+        await Eventually.AssertHoldsForAsync("the replica is not promoted", TimeSpan.FromSeconds(10), async () =>
+            !await cascaded.IsWritableAsync()
+        );
+
+        await oldPrimary.RunPgCtlAsync("stop", "-m", "fast");
+        Assert.Same(cascaded, await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: oldPrimary));
+    }
+
+    private static void SetTags(TestNode node, JsonObject tags)
+    {
+        node.WriteConfiguration(node.Configuration with { LocalOverrides = new() { ["tags"] = tags } });
+        Assert.True(node.Agent.Send(Signal.Hangup));
     }
 
     private static async Task<bool> ReportsHungReceiverAsync(TestNode node) =>

@@ -140,8 +140,8 @@ internal sealed partial class ScenarioRunner
         (@"a switchover from (\w+) to (\w+) is written to the DCS", (runner, groups) =>
             runner.WriteFailoverKey(runner.GetNode(groups[1].Value).Name, runner.GetNode(groups[2].Value).Name)
         ),
-        ("the (initialize|status) key is deleted", (runner, groups) =>
-            runner.Cluster.Etcd.Faults.Delete(SimCluster.Prefix + groups[1].Value)
+        ("the initialize key is deleted", (runner, _) =>
+            runner.Cluster.Etcd.Faults.Delete(SimCluster.Prefix + "initialize")
         ),
         (@"a failover to (\w+) is written to the DCS", (runner, groups) =>
             runner.WriteFailoverKey("", runner.GetNode(groups[1].Value).Name)

@@ -79,13 +79,16 @@ internal static class OtherWriters
 
     /// <summary>Returns whether this replica streams from a previous primary whose role it has to query.</summary>
     public static bool MustQueryUpstream(NodeView view) =>
-        GetServersToPoll(view).Any(server => IsStreamingFrom(view, server.Name) && GetServerState(view, server.Name) is null);
+        GetServersToPoll(view)
+            .Any(server => IsStreamingFrom(view, server.Name) && GetServerState(view, server.Name) is null);
 
     /// <summary>Returns what this node publishes as <see cref="Member.ReportsUnfencedPrimary"/>.</summary>
     /// <remarks>Streaming alone proves nothing, because a WAL receiver stays connected to a lost host.</remarks>
     public static bool StreamsFromUnfencedPrimary(NodeView view) =>
         view.IsLeaderless()
-        && view.State.Peers.Servers.Values.Any(server => server.State == RemoteServerState.Primary && IsStreamingFrom(view, server.Name));
+        && view.State.Peers.Servers.Values.Any(server =>
+            server.State == RemoteServerState.Primary && IsStreamingFrom(view, server.Name)
+        );
 
     /// <summary>
     /// Returns the last leader and the last primary. They differ if the lock has changed hands without a promotion.
@@ -179,7 +182,8 @@ internal static class OtherWriters
         var evidence = server switch
         {
             RemoteServerState.Standby => InRecovery,
-            _ when !isStopped && server != RemoteServerState.Stopped && IsReportedByReplica(view) => ServerReportsPrimary,
+            _ when !isStopped && server != RemoteServerState.Stopped && IsReportedByReplica(view) =>
+                ServerReportsPrimary,
             _ when !isStopped && IsReceivingWal(view) => WalArrives,
             null when address.ConnUrl is not null && MustAwaitQuery(view, name, isAgentDown) => NotPolled,
             _ when isStopped => Stopped,
@@ -192,10 +196,11 @@ internal static class OtherWriters
 
         // If the query has failed at once, the replicas that still reach the server have had no time to report it.
         var reportsDueAt = view.State.Dcs.Loss?.At + Candidates.GetFormerLeaderTimeout(view);
-        var awaitsReports = view.IsLeaderless() && view.At < reportsDueAt && IsOtherReplicaConnected(view, name, server);
+        var awaitsReports =
+            view.IsLeaderless() && view.At < reportsDueAt && IsOtherReplicaConnected(view, name, server);
         return evidence switch
         {
-            NoLease when awaitsReports => new(name, NotPolled, reportsDueAt),
+            NoLease when server == RemoteServerState.Unreachable && awaitsReports => new(name, NotPolled, reportsDueAt),
             LeaseEndedEarly => new(name, evidence, leaseEnd),
             _ => new(name, evidence),
         };

@@ -53,11 +53,12 @@ internal static class ReinitializationRules
         }
 
         var job = new JobSpec.Discard(DiscardReason.Requested, primary, view.Cluster?.Initialize ?? "");
-        return RepairRules.WaitForOtherPrimary(view, primary) ?? JobDecisions.StartRepair(
-            view,
-            job,
-            new Reason(ReasonId.ReinitRemovingData, new Facts { Node = primary.Name })
-        );
+        return RepairRules.WaitForOtherPrimary(view, primary)
+            ?? JobDecisions.StartRepair(
+                view,
+                job,
+                new Reason(ReasonId.ReinitRemovingData, new Facts { Node = primary.Name })
+            );
     }
 
     private static Decision? WaitForPrimary(NodeView view)

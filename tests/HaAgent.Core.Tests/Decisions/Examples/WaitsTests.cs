@@ -45,7 +45,10 @@ public class WaitsTests
             let end = Waits.FindEnd(example.Reason) as WaitEnd.Operator
             where end is not null && example.ExpectedType == typeof(Decision.Wait)
             // A pause is not a problem while the cluster has a leader that can serve.
-            where end != Waits.Pause || example.View.IsLeaderless() || example.Reason is ReasonId.WriteFaultInPause or ReasonId.ReplacedByEarlyTakeover
+            where
+                end != Waits.Pause
+                || example.View.IsLeaderless()
+                || example.Reason is ReasonId.WriteFaultInPause or ReasonId.ReplacedByEarlyTakeover
             select (
                 Example: example,
                 Command: end.GetCommand(new(example.View.Scope, new("MEMBER"))).Split("MEMBER")[0]
