@@ -36,7 +36,6 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs, IDcsTakeover
     private readonly EtcdWatch _watch;
     private readonly DcsKeys _keys;
     private readonly NodeName _self;
-    private readonly RenewalDetector _renewals = new();
 
     /// <summary>Starts the watch on a connection, which this instance then owns.</summary>
     /// <remarks><see cref="CachingDcs.Latest"/> is unavailable until etcd first responds.</remarks>
@@ -142,20 +141,8 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs, IDcsTakeover
         return fallback is V2KeysResult.Unknown ? result : fallback;
     }
 
-    /// <remarks>See "LeaseTimeToLive" in the etcd API reference.</remarks>
-    public async Task<bool> IsBeingRenewedAsync(LeaseId lease, Instant deadline, CancellationToken cancellationToken)
-    {
-        var request = new LeaseTimeToLiveRequest { ID = lease.ToNumber() };
-        var requestedAt = _connection.Now;
-        var reply = await _connection.SendAsync(EtcdMethods.LeaseTimeToLive, request, new(deadline, cancellationToken));
-        return reply.Message is { } response
-            && _renewals.ShowsRenewal(
-                request.ID,
-                new LeaseTimeToLive(TimeSpan.FromSeconds(response.TTL), response.Header.RaftTerm),
-                requestedAt,
-                _connection.Now
-            );
-    }
+    public Task<bool> IsBeingRenewedAsync(LeaseId lease, Instant deadline, CancellationToken cancellationToken) =>
+        _leaderLease.IsBeingRenewedAsync(lease, new(deadline, cancellationToken));
 
     public Task<bool> RefreshAsync(Instant deadline, CancellationToken cancellationToken) =>
         _hedgedRefresh.RunAsync(new(deadline, cancellationToken));

@@ -17,6 +17,7 @@ internal sealed class LeaderLeaseObserver(EtcdConnection connection)
     /// <summary>Allows for the different rates of etcd's clock and the local one. etcd rounds the TTL down.</summary>
     private static readonly TimeSpan Tolerance = TimeSpan.FromMilliseconds(500);
 
+    private readonly RenewalDetector _renewals = new();
     private volatile ObservedLease? _last;
 
     /// <summary>Returns the last reading of the key's lease, or null if there is none.</summary>
@@ -25,15 +26,8 @@ internal sealed class LeaderLeaseObserver(EtcdConnection connection)
     /// <summary>Makes one attempt to read the lease. After a failure, the previous reading remains valid.</summary>
     public async Task ObserveAsync(LeaseId lease, DcsCall call)
     {
-        var request = new LeaseTimeToLiveRequest { ID = lease.ToNumber() };
         var requestedAt = connection.Now;
-        var reply = await connection.RunAsync(
-            EtcdChannelKind.Bulk,
-            EtcdRetryMode.Once,
-            attempt => connection.CallAsync(EtcdMethods.LeaseTimeToLive, request, attempt),
-            call
-        );
-        if (reply.Message is { TTL: > 0 } response)
+        if (await ReadAsync(lease, EtcdRetryMode.Once, call) is { TTL: > 0 } response)
         {
             // During an election, etcd can report an infinite TTL. Its new leader then restarts the granted one.
             var remaining = TimeSpan.FromSeconds(Math.Min(response.TTL, response.GrantedTTL));
@@ -43,5 +37,30 @@ internal sealed class LeaderLeaseObserver(EtcdConnection connection)
                 TimeSpan.FromSeconds(response.GrantedTTL)
             );
         }
+    }
+
+    /// <summary>Reads any lease, and returns whether it has been renewed since an earlier call.</summary>
+    public async Task<bool> IsBeingRenewedAsync(LeaseId lease, DcsCall call)
+    {
+        var requestedAt = connection.Now;
+        if (await ReadAsync(lease, EtcdRetryMode.UntilDeadline, call) is not { } response)
+        {
+            return false;
+        }
+
+        var reading = new LeaseTimeToLive(TimeSpan.FromSeconds(response.TTL), response.Header.RaftTerm);
+        return _renewals.ShowsRenewal(lease.ToNumber(), reading, requestedAt, connection.Now);
+    }
+
+    private async Task<LeaseTimeToLiveResponse?> ReadAsync(LeaseId lease, EtcdRetryMode retry, DcsCall call)
+    {
+        var request = new LeaseTimeToLiveRequest { ID = lease.ToNumber() };
+        var reply = await connection.RunAsync(
+            EtcdChannelKind.Bulk,
+            retry,
+            attempt => connection.CallAsync(EtcdMethods.LeaseTimeToLive, request, attempt),
+            call
+        );
+        return reply.Message;
     }
 }
