@@ -14,6 +14,21 @@ namespace HaAgent.Runtime.Housekeeping;
 /// </summary>
 internal static class ConfigurationTask
 {
+    /// <summary>Describes why changes must wait for the DCS; null if they need not.</summary>
+    /// <remarks>
+    /// Until the DCS has been read, the settings come from bootstrap.dcs or from a cache file that may be outdated.
+    /// They could end the wait for the synchronous standbys. So could a local change on a deposed primary.
+    /// </remarks>
+    public static string? FindDcsObstacle(NodeView view) =>
+        view switch
+        {
+            { Cluster: null, State.Dcs.Last: null } => "the agent has not read the DCS since its start",
+            _ when EarlyTakeoverPolicy.MayBeDeposed(view) =>
+                "the DCS is unreachable, and a standby may have taken over",
+            _ when EarlyTakeoverPolicy.MustKeepStandbys(view) => "the /sync key must be cleared first",
+            _ => null,
+        };
+
     public static HousekeepingTask? GetIfDue(NodeView view)
     {
         var isBlockedByJob = view.Job is not null && !IsJobWaitingForStandby(view);
@@ -26,10 +41,7 @@ internal static class ConfigurationTask
             return null;
         }
 
-        // Until the DCS has been read, the settings come from bootstrap.dcs or from a cache file that may be outdated.
-        // They could end the wait for the synchronous standbys. So could a local change on a deposed primary.
-        var hasReadDcs = (view.Cluster ?? view.State.Dcs.Last) is not null;
-        if (!hasReadDcs || EarlyTakeoverPolicy.MayBeDeposed(view) || EarlyTakeoverPolicy.MustKeepStandbys(view))
+        if (FindDcsObstacle(view) is not null)
         {
             return null;
         }

@@ -42,6 +42,7 @@ internal sealed class Cycle(
     private readonly TimingUpdater _timing = new(dependencies, loop.Node, loop.Logger);
     private readonly UnreadableRecordReporter _unreadable = new(loop.Logger);
     private readonly StalledStartupReporter _stalledStartup = new(loop.Logger);
+    private readonly PostponedReloadReporter _postponedReload = new(loop.Logger);
     private readonly RepeatFilter _electionSteps = new(loop.Clock, LogLevel.Information, TimeSpan.FromSeconds(10));
     private ConfigDocument? _appliedConfig;
     private (string RuleId, ReasonId Reason) _lastLogged;
@@ -269,6 +270,7 @@ internal sealed class Cycle(
         _guardFiringLogged = view.Guard.HasFired;
         _unreadable.Report(view.Cluster);
         _stalledStartup.Report(view);
+        _postponedReload.Report(view);
         _patroniLog.Write(view, result.Decision);
         var reason = result.Decision.Reason;
         var text = ReasonText.Render(view.Self, reason, view.At, view.Settings.Pause);

@@ -5,10 +5,12 @@ using HaAgent.Core.Rules.EarlyTakeover;
 using HaAgent.Core.State.EarlyTakeover;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.Tests.Decisions;
+using HaAgent.Core.Tests.Fakes;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Runtime.Housekeeping;
+using HaAgent.Runtime.Loop;
 
 namespace HaAgent.Core.Tests.Replication;
 
@@ -144,6 +146,37 @@ public class EarlyTakeoverPolicyTests
             .WithDcsUnavailable();
 
         Assert.Equal(isApplied, ConfigurationTask.GetIfDue(leader) is not null);
+    }
+
+    [Theory]
+    [InlineData(true, "has not read the DCS")]
+    [InlineData(false, "a standby may have taken over")]
+    public void PostponedReloadIsLoggedOnce_AndAppliedWhenTheDcsResponds(bool isRestarted, string reason)
+    {
+        using var log = new LogLineRecorder();
+        var reporter = new PostponedReloadReporter(log);
+        var leader = Leader(sql => sql)
+            .WithCluster(c =>
+                c with
+                {
+                    Members = [.. c.Members.Select(m => m with { EarlyTakeover = Member.EarlyTakeoverReady })],
+                }
+            )
+            .With(view => view with { State = isRestarted ? new() : StateAfter.Readings(view) });
+        var dcs = leader.Build().Dcs;
+        reporter.Report(leader.WithDcsUnavailable());
+        Assert.Empty(log.Lines);
+
+        leader
+            .WithSettings(s => s with { ConfigGeneration = 7, ReloadCount = 1 })
+            .With(view => view with { State = StateAfter.Readings(view) });
+        reporter.Report(leader);
+        reporter.Report(leader);
+        Assert.Contains(reason, Assert.Single(log.Lines), StringComparison.Ordinal);
+        Assert.Null(ConfigurationTask.GetIfDue(leader));
+
+        var task = ConfigurationTask.GetIfDue(leader.With(view => view with { Dcs = dcs }));
+        Assert.True(Assert.IsType<HousekeepingTask.ApplyConfiguration>(task).Plan.Force);
     }
 
     [Fact]
