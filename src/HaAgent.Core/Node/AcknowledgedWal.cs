@@ -13,10 +13,13 @@ namespace HaAgent.Core.Node;
 /// </remarks>
 internal static class AcknowledgedWal
 {
+    /// <summary>Returns whether this cluster acknowledges synchronous commits.</summary>
+    public static bool IsTracked(NodeView view) => view.Settings.Sync.IsOn && view.Settings.Standby is null;
+
     /// <summary>Returns the new value of <see cref="NodeRecord.Acknowledged"/>.</summary>
     public static WalPosition Update(WalPosition recorded, NodeView view, ClusterState cluster)
     {
-        if (!view.Settings.Sync.IsOn || view.Settings.Standby is not null)
+        if (!IsTracked(view))
         {
             return WalPosition.Unknown;
         }

@@ -87,7 +87,12 @@ internal static class Generations
         {
             var isSameSystem = old.SystemIdentifier == generation.SystemIdentifier;
             var previous = isSameSystem ? old.PreviousSystemIdentifier : old.SystemIdentifier;
-            return new() { Generation = generation.Number, PreviousSystemIdentifier = previous };
+            return new()
+            {
+                Generation = generation.Number,
+                PreviousSystemIdentifier = previous,
+                WasUnreadable = old.WasUnreadable,
+            };
         }
 
         // The node then joins the generation in force like any other, when its data shows that it may.

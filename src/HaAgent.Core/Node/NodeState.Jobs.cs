@@ -153,7 +153,8 @@ public sealed partial record NodeState
             (JobSpec.Discard discard, JobResult.Done) => this with
             {
                 Divergence = Divergence.WithDirectoryRemoved(),
-                Server = Server.WithoutRepairBackoff().WithRewindTo(Timeline.Unknown),
+                Server = Server.WithoutRepairBackoff(),
+                Data = Data.WithRewindTo(Timeline.Unknown),
                 HasAbandonedBootstrap = discard.Reason == DiscardReason.CreationFailed,
                 AbandonedInitializeVersion = DcsVersion.Absent,
             },
@@ -218,13 +219,14 @@ public sealed partial record NodeState
             RewindOutcome.Done => this with
             {
                 Divergence = Divergence.WithRewindCompleted(wasDataChanged: true),
-                Server = Server.WithoutRepairBackoff().WithRewindTo(job.Timeline),
-                Data = Data.WithRewindCompleted(),
+                Server = Server.WithoutRepairBackoff(),
+                Data = Data.WithRewindCompleted().WithRewindTo(job.Timeline),
             },
             RewindOutcome.Interrupted => this with
             {
                 Divergence = Divergence.WithRepairFailed(),
-                Server = Server.WithoutRepairBackoff().WithRewindTo(job.Timeline),
+                Server = Server.WithoutRepairBackoff(),
+                Data = Data.WithRewindTo(job.Timeline),
             },
 
             // The divergence check found that a rewind is needed, but pg_rewind disagrees, so run the check again.

@@ -164,6 +164,7 @@ public sealed partial record NodeState
             return this with
             {
                 Server = Server.WithReplacedDirectory(identity, isReplacedByAgent: IsReplacingDirectory(view)),
+                Data = Data.WithRewindTo(Timeline.Unknown),
                 Divergence = divergence.WithCheckDue(),
             };
         }
@@ -207,7 +208,7 @@ public sealed partial record NodeState
             return view.IsStartingUp() ? this with { Server = Server.WithConnectionsRejected(view.At) } : this;
         }
 
-        var state = this with { Server = Server.WithQuerySucceeded(sql) };
+        var state = this with { Server = Server.WithQuerySucceeded(sql), Data = Data.WithRewindTo(Timeline.Unknown) };
         return sql.InRecovery
             ? state
             : state with

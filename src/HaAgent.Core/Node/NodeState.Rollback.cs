@@ -205,6 +205,8 @@ public sealed partial record NodeState
     /// </summary>
     private NodeState CreateNodeRecord(NodeView view, DataDirectory.Initialized directory, ClusterState cluster)
     {
+        // An unreadable record may have marked a running server as unverified. Only a primary can verify it again.
+        var mustVerifyAgain = Data.Record.WasUnreadable && view.HasOtherLeader() && view.IsLeaderRunningPrimary();
         var record = new NodeRecord
         {
             SystemIdentifier = directory.SystemIdentifier,
@@ -212,7 +214,8 @@ public sealed partial record NodeState
             Generation = Data.Record.Generation,
             PreviousSystemIdentifier =
                 Data.Record.SystemIdentifier.Length == 0 ? Data.Record.PreviousSystemIdentifier : "",
-            IsUnverified = !view.IsRunning() && cluster.Sync.Leader != view.Self,
+            IsUnverified = (!view.IsRunning() || mustVerifyAgain) && cluster.Sync.Leader != view.Self,
+            WasUnreadable = Data.Record.WasUnreadable,
         };
 
         // If the old record belongs to another cluster, the apparent DCS rollback was the removal of that cluster, so
@@ -296,6 +299,7 @@ public sealed partial record NodeState
                     isLeading || isCaughtUp ? view.Timeline() : GetLastLeaderTimeline(view, record, cluster),
                 IsUnverified = record.IsUnverified && !hasAllCommits && MustStayUnverified(view, data, record.Sync),
                 HasNewerHistory = record.HasNewerHistory && !isLeading,
+                WasUnreadable = record.WasUnreadable && AcknowledgedWal.IsTracked(view) && !(isLeading || isCaughtUp),
                 AllowsTakeover = view.HasLeaderKey() && cluster.AllowsTakeover && Dcs.Rollback is null,
                 Upstream = GetLastUpstream(view, record),
                 LastingState = record.LastingState.OrNewer(cluster.Operations.State),
@@ -457,7 +461,8 @@ public sealed partial record NodeState
         var hasLostCommits =
             record.Acknowledged.Timeline == facts.Local.Timeline
             && !AcknowledgedWal.IsIn(facts.LeaderHistory, record.Acknowledged);
-        var mayHaveLostCommits = hasLostCommits || Dcs.Last?.Timelines.WasLeftByForce(facts.Local.Timeline) == true;
+        var mayHaveLostCommits =
+            hasLostCommits || record.WasUnreadable || Dcs.Last?.Timelines.WasLeftByForce(facts.Local.Timeline) == true;
         return Data.WithRecord(
             record with
             {

@@ -40,6 +40,17 @@ public sealed record NodeRecord
     /// </summary>
     public bool HasNewerHistory { get; init; }
 
+    /// <summary>
+    /// Whether the previous record could not be read, so that any local WAL may have been acknowledged. This ends when
+    /// the node leads, has caught up with a leader, or gets other data.
+    /// </summary>
+    public bool WasUnreadable { get; init; }
+
+    /// <summary>
+    /// The timeline from which pg_rewind has copied files; unknown once the data is consistent or has been replaced.
+    /// </summary>
+    public Timeline RewindingTo { get; init; }
+
     /// <summary>The number of the last cluster generation that this node has joined; 0 if there was none.</summary>
     public long Generation { get; init; }
 
@@ -89,7 +100,7 @@ public sealed record NodeRecord
 public interface INodeRecordFile
 {
     /// <summary>Reads the record. Called once, when the agent starts.</summary>
-    /// <returns>Null if there is no record or it cannot be read. Nothing is thrown.</returns>
+    /// <returns>Null if there is none. After an error, only <see cref="NodeRecord.WasUnreadable"/> is set.</returns>
     NodeRecord? Read();
 
     /// <summary>Replaces the record atomically and durably, without blocking the calling thread.</summary>

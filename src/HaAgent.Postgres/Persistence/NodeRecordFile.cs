@@ -41,7 +41,7 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
 
     /// <summary>
     /// Creates the instance and loads the record that <see cref="Read"/> returns. If the file is corrupt or unreadable,
-    /// the error is logged, and the record counts as absent.
+    /// the error is logged, and the record has only <see cref="NodeRecord.WasUnreadable"/> set.
     /// </summary>
     /// <param name="cluster">
     /// The namespace and scope, as in <c>/service/demo/</c>. The record of another cluster counts as absent.
@@ -62,6 +62,7 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
         catch (Exception e) when (IsDiskError(e) || IsFormatError(e))
         {
             PgLog.NodeRecordUnreadable(log, file._file.Location, e.Message);
+            file._recordAtStartup = new NodeRecord { WasUnreadable = true };
         }
 
         return file;
@@ -105,6 +106,8 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
             ["acknowledged_lsn"] = record.Acknowledged.Lsn.Value,
             ["unverified"] = record.IsUnverified,
             ["newer_history"] = record.HasNewerHistory,
+            ["was_unreadable"] = record.WasUnreadable,
+            ["rewind_timeline"] = record.RewindingTo.Value,
             ["cluster_timeline"] = record.ClusterTimeline.Value,
             ["dcs_cluster_id"] = record.Dcs.ClusterId,
             ["dcs_revision"] = record.Dcs.Version.ToNumber(),
@@ -169,6 +172,8 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
             Acknowledged = new(root.GetTimeline("acknowledged_timeline"), root.GetLsn("acknowledged_lsn")),
             IsUnverified = root.GetProperty("unverified").GetBoolean(),
             HasNewerHistory = root.GetProperty("newer_history").GetBoolean(),
+            WasUnreadable = root.IsTrue("was_unreadable"),
+            RewindingTo = root.GetTimeline("rewind_timeline"),
             ClusterTimeline = ParseTimeline(root.GetProperty("cluster_timeline")),
             Dcs = new(root.GetProperty("dcs_cluster_id").GetUInt64(), new(root.GetProperty("dcs_revision").GetInt64())),
             StandbyConfigVersion = new(root.GetInteger("standby_config_revision") ?? 0),

@@ -274,7 +274,7 @@ internal static partial class PgLog
     [LoggerMessage(
         EventId = 4960,
         Level = LogLevel.Warning,
-        Message = "Ignoring the node record {Path}, which cannot be read: {Detail}"
+        Message = "The node record {Path} cannot be read, and will be replaced. In synchronous mode, the data is kept if it has diverged: {Detail}"
     )]
     public static partial void NodeRecordUnreadable(ILogger logger, string path, string detail);
 

@@ -211,6 +211,27 @@ public class DataEvidenceTests
         Assert.Equal(expected, GetIneligibility(node));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void StandbyWithUnreadableRecordIsUnverified_OnlyIfAPrimaryCanVerifyIt(bool hasLeader)
+    {
+        var standby = WithUnreadableRecord(Given.Replica().WithSyncStandbys(0, "b"));
+
+        var record = StateAfter.Readings(hasLeader ? standby : standby.WithLeaderLost()).Data.Record;
+
+        Assert.Equal(hasLeader, record.IsUnverified);
+    }
+
+    [Fact]
+    public void PrimaryWithUnreadableRecordKeepsLeading()
+    {
+        var record = StateAfter.Readings(WithUnreadableRecord(Given.Primary().WithSyncStandbys(0, "b"))).Data.Record;
+
+        Assert.False(record.IsUnverified);
+        Assert.False(record.WasUnreadable);
+    }
+
     [Fact]
     public void RewoundDirectoryIsUnverified()
     {
@@ -256,8 +277,12 @@ public class DataEvidenceTests
     }
 
     [Theory]
-    [InlineData(0ul, false), InlineData(80ul, true)]
-    public void DivergedDataIsKept_WhenCommitsAfterTheSwitchPointWereAcknowledged(ulong bytes, bool isKept)
+    [InlineData(0ul, false), InlineData(80ul, true), InlineData(0ul, true, true)]
+    public void DivergedDataIsKept_WhenCommitsAfterTheSwitchPointWereAcknowledged(
+        ulong bytes,
+        bool isKept,
+        bool wasUnreadable = false
+    )
     {
         var facts = new DivergenceFacts
         {
@@ -266,7 +291,11 @@ public class DataEvidenceTests
             Local = new(new(1), new(StartLsn + 160)),
             LocalInRecovery = true,
         };
-        var record = new NodeRecord { Acknowledged = new(new(1), new(StartLsn + bytes)) };
+        var record = new NodeRecord
+        {
+            Acknowledged = new(new(1), new(StartLsn + bytes)),
+            WasUnreadable = wasUnreadable,
+        };
         var state = Given.Replica().Build().State.With(new() { Record = record });
         var check = new JobSpec.CheckDivergence(new(new("a"), "postgres://a"));
 
@@ -317,4 +346,7 @@ public class DataEvidenceTests
                 Flushed = cluster.Status.Flushed.SetItem(name, new(lsn)),
             },
         };
+
+    private static Given WithUnreadableRecord(Given given) =>
+        given.WithState(s => s.With(new() { Record = new() { WasUnreadable = true } }));
 }

@@ -29,6 +29,28 @@ public class ReplacedRewindSourceTests
             .WithSettings(s => s with { EarlyTakeover = mode })
             .WithCluster(c => c with { Members = [c.LeaderMember! with { Timeline = new(timeline) }] })
             .WithState(s => outcomes.Aggregate(s, AfterRewind));
+        member.WithDirectory(member.Build().Directory()! with { State = ControlState.InArchiveRecovery });
+
+        Assert.Equal(isRemoved, RepairRules.CanRemoveAfterFailedRewind(member));
+    }
+
+    [Theory]
+    [InlineData(true, "first", true)]
+    [InlineData(false, "restored", true)]
+    [InlineData(false, "first", false)]
+    public void RestartedAgentRemovesOnlyTheSameUnusableData(bool isRemoved, string copyId, bool isDamaged)
+    {
+        var member = Given
+            .Stopped()
+            .WithSettings(s => s with { EarlyTakeover = EarlyTakeoverMode.On })
+            .WithCluster(c => c with { Members = [c.LeaderMember! with { Timeline = new(3) }] });
+        var directory = member.Build().Directory()! with { CopyId = "first", State = ControlState.ShutDown };
+        var before = AfterRewind(StateAfter.Readings(member.WithDirectory(directory)), RewindOutcome.Interrupted);
+
+        member
+            .WithState(_ => new NodeState().With(new() { Record = before.Data.Record, Rewind = RewindState.Failed }))
+            .WithDirectory(directory with { CopyId = copyId, IsDamaged = isDamaged })
+            .With(view => view with { State = StateAfter.Readings(view) });
 
         Assert.Equal(isRemoved, RepairRules.CanRemoveAfterFailedRewind(member));
     }

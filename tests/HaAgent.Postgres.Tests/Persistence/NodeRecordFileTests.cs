@@ -24,6 +24,8 @@ public sealed class NodeRecordFileTests
         IsUnverified = true,
         HasNewerHistory = true,
         AllowsTakeover = true,
+        WasUnreadable = true,
+        RewindingTo = new(5),
         Acknowledged = new(new(2), new(0x7_0000_0028)),
         StandbyConfigVersion = new(12),
         HasLostStandbyConfig = true,
@@ -91,12 +93,12 @@ public sealed class NodeRecordFileTests
     [InlineData("""{"system_identifier":null}""")]
     [InlineData("""{"system_identifier":"1","copy_id":"","timeline":-1}""")]
     [InlineData("""{"system_identifier":"\ud800"}""")]
-    public async Task LogsAndIgnoresCorruptFile(string content)
+    public async Task ReportsCorruptFileAsUnreadable(string content)
     {
         await using var a = await TestServer.OpenAsync();
         await File.WriteAllTextAsync(GetPath(a), content, TestServer.Cancellation);
         using var file = await OpenAsync(a);
-        Assert.Null(file.Read());
+        Assert.Equal(new NodeRecord { WasUnreadable = true }, file.Read());
         Assert.Single(a.Log.Lines, line => line.Contains(GetPath(a), StringComparison.Ordinal));
     }
 
@@ -133,7 +135,7 @@ public sealed class NodeRecordFileTests
         // Opening a FIFO blocks until there is a writer.
         (await CommandRunner.RunAsync("/usr/bin/mkfifo", [GetPath(a)], TestServer.WaitTimeout)).EnsureSuccess();
         using var file = await OpenAsync(a);
-        Assert.Null(file.Read());
+        Assert.Equal(new NodeRecord { WasUnreadable = true }, file.Read());
 
         using var cancellation = new CancellationTokenSource();
         var saving = file.SaveAsync(Record, cancellation.Token);

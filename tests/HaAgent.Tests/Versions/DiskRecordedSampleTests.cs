@@ -62,6 +62,8 @@ public sealed class DiskRecordedSampleTests : IDisposable
             Acknowledged = new(new(2), new(200)),
             IsUnverified = true,
             HasNewerHistory = true,
+            WasUnreadable = true,
+            RewindingTo = new(5),
             StandbyConfigVersion = new(12),
             HasLostStandbyConfig = true,
             AllowsTakeover = true,

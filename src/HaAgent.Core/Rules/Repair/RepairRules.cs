@@ -381,6 +381,7 @@ internal static class RepairRules
 
         var acknowledged = view.State.Data.Record.Acknowledged;
         return view.Cluster?.Timelines.WasLeftByForce(view.GetDirectoryTimeline()) == true
+            || view.State.Data.Record.WasUnreadable
             || (acknowledged.Lsn.IsKnown && !AcknowledgedWal.IsIn(view.Cluster?.History ?? [], acknowledged));
     }
 
@@ -492,10 +493,15 @@ internal static class RepairRules
 
     /// <summary>Returns whether the source of a rewind was replaced before the data had become consistent.</summary>
     /// <remarks>Such data is unusable. Without an early takeover, the source might have returned in time.</remarks>
-    private static bool MayTakeoverHaveBrokenRewind(NodeView view) =>
-        view.Settings.EarlyTakeover == EarlyTakeoverMode.On
-        && view.State.Server.RewindingTo is { IsKnown: true } timeline
-        && view.Cluster?.LeaderTimeline > timeline;
+    private static bool MayTakeoverHaveBrokenRewind(NodeView view)
+    {
+        // The operator may have recovered and promoted the server while the agent was down.
+        var hasBeenPrimary =
+            view.Directory() is { IsDamaged: false, State: ControlState.ShutDown or ControlState.InProduction };
+        var source = view.State.Data.Record.RewindingTo;
+        var isSourceReplaced = source.IsKnown && view.Cluster?.LeaderTimeline > source;
+        return view.Settings.EarlyTakeover == EarlyTakeoverMode.On && isSourceReplaced && !hasBeenPrimary;
+    }
 
     private static bool IsLeaderAboutToBePrimary(NodeView view) =>
         view.HasOtherLeader()

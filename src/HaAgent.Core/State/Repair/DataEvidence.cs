@@ -65,7 +65,16 @@ public sealed record DataEvidence
                 Damage = null,
                 EndOfFiles = default,
             };
-        return kept.WithRecord(kept.Record with { CopyId = copyId, IsUnverified = true, HasNewerHistory = false });
+        return kept.WithRecord(
+            kept.Record with
+            {
+                CopyId = copyId,
+                IsUnverified = true,
+                HasNewerHistory = false,
+                WasUnreadable = false,
+                RewindingTo = default,
+            }
+        );
     }
 
     /// <summary>Records a position up to which the leader or the local server reports flushed WAL.</summary>
@@ -195,6 +204,9 @@ public sealed record DataEvidence
             Damage = null,
             EndOfFiles = default,
         };
+
+    internal DataEvidence WithRewindTo(Timeline timeline) =>
+        timeline == Record.RewindingTo ? this : WithRecord(Record with { RewindingTo = timeline });
 
     internal DataEvidence WithRewindCompleted() => WithRecord(Record with { IsUnverified = true }).WithoutPosition();
 }

@@ -98,11 +98,6 @@ public sealed record ServerState
     /// <summary>When a rewind last ended before pg_rewind had changed anything, for a cause that may pass.</summary>
     public Instant? RewindPostponedAt { get; internal init; }
 
-    /// <summary>
-    /// The timeline from which pg_rewind has copied files; unknown once the data is consistent or has been replaced.
-    /// </summary>
-    public Timeline RewindingTo { get; private init; }
-
     public ReplicaCreationBackoff CreationBackoff { get; internal init; }
 
     /// <summary>
@@ -176,7 +171,6 @@ public sealed record ServerState
         {
             LastPostmaster = (0, newDirectory),
             IsDirectoryReplaced = !isReplacedByAgent,
-            RewindingTo = default,
         };
 
     /// <summary>Records that no server is running.</summary>
@@ -217,7 +211,6 @@ public sealed record ServerState
             HasResponded = true,
             CommitsLocallyByDefault = sql.SynchronousCommit is "local" or "off" or "false" or "no" or "0",
             NeedsSlowRecovery = false,
-            RewindingTo = default,
             WasFenced = IsBeingFenced,
             IsStopExpected = false,
             LastStartFailure = null,
@@ -356,8 +349,6 @@ public sealed record ServerState
         {
             CreationBackoff = CreationBackoff.WithFailure(leader, duration, loopWait),
         };
-
-    internal ServerState WithRewindTo(Timeline timeline) => this with { RewindingTo = timeline };
 
     internal ServerState WithRewindPostponed(Instant at) => WithRepairFailed(at) with { RewindPostponedAt = at };
 
