@@ -53,7 +53,7 @@ public sealed record PostgresReading(DataDirectory Directory, ServerProcess Proc
     public bool HasRewindTool { get; init; }
 
     /// <summary>Whether a server runs or may run. A failed reading never shows that the server has stopped.</summary>
-    public bool IsRunning => Process is ServerProcess.Running or ServerProcess.Unknown;
+    public bool IsRunning => Process.IsRunning;
 
     /// <summary>The result of <c>pg_is_in_recovery()</c>; null if unknown.</summary>
     public bool? InRecovery => Sql is SqlReading.Answered answered ? answered.InRecovery : null;
@@ -160,6 +160,9 @@ public enum ControlState
 public abstract record ServerProcess
 {
     private ServerProcess() { }
+
+    /// <summary>Whether a postmaster runs, or must be assumed to run.</summary>
+    public bool IsRunning => this is Running or Unknown;
 
     /// <summary>Distinguishes postmasters: the PID, 0 if none runs, or an impossible PID if it is unknown.</summary>
     public int GetPostmasterId() =>

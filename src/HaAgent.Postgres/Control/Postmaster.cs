@@ -135,18 +135,6 @@ internal sealed class Postmaster : IDisposable
     public bool HasUnidentifiedProcesses() =>
         FindSegment() is { } segment && FindServerProcesses() is null or [] && FindSegment() == segment;
 
-    /// <summary>Searches for a server now, and returns whether there is none. Call it before changing data.</summary>
-    /// <remarks><see cref="Process"/> shows a server that was started by hand only after the next probe.</remarks>
-    public bool VerifyStopped()
-    {
-        if (Process is ServerProcess.None)
-        {
-            AdoptByScan();
-        }
-
-        return Process is ServerProcess.None && !HasUnidentifiedProcesses();
-    }
-
     /// <summary>Records whether a server that cannot be tracked may be running.</summary>
     /// <param name="expected">The state before the evidence was collected. A newer state is not replaced.</param>
     public void RecordUntracked(ServerProcess expected, bool mayBeRunning)

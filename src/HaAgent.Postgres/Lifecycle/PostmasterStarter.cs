@@ -41,6 +41,7 @@ internal sealed class PostmasterStarter(
         {
             var killCount = context.Postmaster.KillCount;
             var readyDeadline = context.Now + timeout;
+            var isStopped = await VerifyStoppedAsync(cancellationToken);
             if (context.Postmaster.Process is ServerProcess.SingleUser singleUser)
             {
                 return Failed($"a single-user server (pid {singleUser.Pid}) holds the data directory");
@@ -56,6 +57,14 @@ internal sealed class PostmasterStarter(
                 return await WaitUntilReadyAsync(readyDeadline, staleFile: null, () => "", cancellationToken);
             }
 
+            // PostgreSQL would take the lock file of a server in other namespaces for a stale one.
+            if (!isStopped)
+            {
+                return Failed(
+                    $"port {context.Options.Port} is in use, possibly by the server that wrote postmaster.pid. Stop the process that uses it"
+                );
+            }
+
             await context.PgCtl.EndLastRequestAsync();
             context.Configuration.RefreshBinDirectory();
             return await StartAsync(plan, spawnDeadline, readyDeadline, killCount, cancellationToken);
@@ -64,6 +73,25 @@ internal sealed class PostmasterStarter(
         {
             return Failed(e.Message);
         }
+    }
+
+    /// <summary>Updates the cached state of the process, and returns whether there is no server.</summary>
+    private async Task<bool> VerifyStoppedAsync(CancellationToken cancellationToken)
+    {
+        // The exit of initdb can be reported before that of its last backend.
+        if (context.Postmaster.Process is ServerProcess.SingleUser)
+        {
+            await TaskWait.WaitForAnyAsync(context.Clock, ProbeTimeout, cancellationToken, context.Postmaster.Exited);
+        }
+
+        var isStopped = context.VerifyStopped();
+        if (isStopped || context.Postmaster.Process is ServerProcess.Running)
+        {
+            return isStopped;
+        }
+
+        await monitor.PollAsync().WaitAsync(cancellationToken);
+        return context.VerifyStopped();
     }
 
     private async Task<StartResult> StartAsync(

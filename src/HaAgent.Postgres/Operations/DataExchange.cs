@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
-using HaAgent.Model.Server;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Parameters;
@@ -468,7 +467,7 @@ internal sealed class DataExchange(ServerContext context, long generation)
     {
         lock (context.SpawnGate)
         {
-            if (context.Postmaster.Process is not ServerProcess.None)
+            if (!context.VerifyStopped())
             {
                 throw new StepFailedException($"a server is running in {Live}");
             }

@@ -26,7 +26,7 @@ internal sealed class DataDirectoryManager(ServerContext context)
     public string? PrepareForCreation(string method, params IEnumerable<string> tablespaces)
     {
         var directory = context.DataDirectory;
-        if (!context.Postmaster.VerifyStopped())
+        if (!context.VerifyStopped())
         {
             return $"a server is running in {directory}";
         }
@@ -116,7 +116,7 @@ internal sealed class DataDirectoryManager(ServerContext context)
 
     private string? ValidateEmptyAndStopped()
     {
-        if (!context.Postmaster.VerifyStopped())
+        if (!context.VerifyStopped())
         {
             return $"a server is running in {context.DataDirectory}";
         }
@@ -168,7 +168,7 @@ internal sealed class DataDirectoryManager(ServerContext context)
 
     private string? Discard(DiscardReason reason, ArchiveBacklog backlog, CancellationToken cancellationToken)
     {
-        if (!context.Postmaster.VerifyStopped())
+        if (!context.VerifyStopped())
         {
             return $"a server is running in {context.DataDirectory}";
         }

@@ -73,7 +73,7 @@ internal sealed class PgRewind(
 
     private async Task<RewindResult?> PrepareDataDirectoryAsync(CancellationToken cancellationToken)
     {
-        if (!context.Postmaster.VerifyStopped())
+        if (!context.VerifyStopped())
         {
             // The server's last processes may still be exiting. NotStarted makes the caller retry.
             return Report(RewindOutcome.NotStarted, "the server is running");

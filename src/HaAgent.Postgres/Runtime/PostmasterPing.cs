@@ -14,6 +14,8 @@ namespace HaAgent.Postgres.Runtime;
 /// </remarks>
 internal sealed class PostmasterPing(TimeProvider clock) : IDisposable
 {
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
+
     // Blocking calls cost less CPU time than asynchronous ones, and the socket file may be on a hung disk.
     private readonly DiskThread _thread = new(clock);
 
@@ -22,30 +24,47 @@ internal sealed class PostmasterPing(TimeProvider clock) : IDisposable
     public Task<bool> SendAsync(PostmasterPidFile pidFile, TimeSpan timeout) =>
         _thread.TryRunAsync(() => Send(pidFile, timeout), timeout);
 
-    /// <summary>Returns whether the connection is refused. Any other error does not show a stopped server.</summary>
-    public static async Task<bool> IsRefusedAsync(PostmasterPidFile pidFile, TimeSpan timeout, TimeProvider clock)
+    /// <summary>Connects to the address in the PID file, and disconnects. Blocks for up to two seconds.</summary>
+    public static SocketError Connect(PostmasterPidFile pidFile) =>
+        Connect(pidFile.SocketDirectory, pidFile.ListenAddress, pidFile.Port);
+
+    /// <summary>Connects through the socket file if it exists, and otherwise through TCP.</summary>
+    public static SocketError Connect(string socketDirectory, string listenAddress, int port)
     {
         try
         {
-            var endpoint = GetEndpoint(pidFile);
-            using var socket = new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Unspecified);
-            using var cancellation = new CancellationTokenSource(timeout, clock);
-            await socket.ConnectAsync(endpoint, cancellation.Token);
-            return false;
+            return Connect(GetEndpoint(socketDirectory, listenAddress, port));
         }
-        catch (Exception e) when (e is SocketException or OperationCanceledException)
+        catch (SocketException e)
         {
-            return e is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
+            return e.SocketErrorCode;
         }
     }
 
     public void Dispose() => _thread.Dispose();
 
+    private static SocketError Connect(EndPoint endpoint)
+    {
+        using var socket = new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Unspecified);
+        socket.Blocking = false;
+        try
+        {
+            socket.Connect(endpoint);
+            return SocketError.Success;
+        }
+        catch (SocketException e) when (e.SocketErrorCode == SocketError.WouldBlock)
+        {
+            var hasEnded = socket.Poll(ConnectTimeout, SelectMode.SelectWrite);
+            var error = (SocketError)(int)socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error)!;
+            return hasEnded || error != SocketError.Success ? error : SocketError.TimedOut;
+        }
+    }
+
     private static bool Send(PostmasterPidFile pidFile, TimeSpan timeout)
     {
         try
         {
-            var endpoint = GetEndpoint(pidFile);
+            var endpoint = GetEndpoint(pidFile.SocketDirectory, pidFile.ListenAddress, pidFile.Port);
             using var socket = new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Unspecified);
             socket.SendTimeout = socket.ReceiveTimeout = Math.Max(1, (int)timeout.TotalMilliseconds);
             socket.Connect(endpoint);
@@ -60,22 +79,21 @@ internal sealed class PostmasterPing(TimeProvider clock) : IDisposable
         }
     }
 
-    private static EndPoint GetEndpoint(PostmasterPidFile pidFile)
+    private static EndPoint GetEndpoint(string directory, string listenAddress, int port)
     {
-        var directory = pidFile.SocketDirectory;
-        var path = SocketDirectories.GetSocketPath(directory, pidFile.Port);
-        if (directory.StartsWith('/') && !SocketDirectories.IsTooLong(directory, pidFile.Port) && File.Exists(path))
+        var path = SocketDirectories.GetSocketPath(directory, port);
+        if (directory.StartsWith('/') && !SocketDirectories.IsTooLong(directory, port) && File.Exists(path))
         {
             return new UnixDomainSocketEndPoint(path);
         }
 
         // Linux routes a connection to 0.0.0.0 or :: to the loopback address.
-        var host = pidFile.ListenAddress is "" or "*" or "localhost" ? "127.0.0.1" : pidFile.ListenAddress;
+        var host = listenAddress is "" or "*" or "localhost" ? "127.0.0.1" : listenAddress;
         return new IPEndPoint(
             IPAddress.TryParse(host, out var address)
                 ? address
                 : Dns.GetHostAddresses(HostResolver.Shared.BypassFaultyDns(host))[0],
-            pidFile.Port
+            port
         );
     }
 }

@@ -1,5 +1,7 @@
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using HaAgent.Linux;
+using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.ConfigFiles;
 using HaAgent.Postgres.Control;
@@ -186,6 +188,35 @@ internal sealed class ServerContext : IDisposable
 
         return variables;
     }
+
+    /// <summary>Searches for a server now, and returns whether there is none. Call it before changing data.</summary>
+    /// <remarks>The cached state shows a server that was started by hand only after the next poll.</remarks>
+    public bool VerifyStopped()
+    {
+        if (Postmaster.Process is ServerProcess.None)
+        {
+            Postmaster.AdoptByScan();
+        }
+
+        if (Postmaster.Process is not ServerProcess.None || Postmaster.HasUnidentifiedProcesses())
+        {
+            return false;
+        }
+
+        // A server in other namespaces shows only in its lock file and its socket.
+        var mayBeLocked =
+            File.Exists(Path.Combine(DataDirectory, PostmasterPidFile.Name))
+            && OptionalRead.Run(() => PostmasterPidFile.TryRead(DataDirectory))?.Pid != Postmaster.LastExitedPid;
+        return !mayBeLocked || ConnectToOwnAddress() != SocketError.Success;
+    }
+
+    /// <summary>Checks whether a process listens on the configured address. Blocks for up to two seconds.</summary>
+    public SocketError ConnectToOwnAddress() =>
+        PostmasterPing.Connect(
+            Connections.GetLocalEndpoint(pidFile: null, useSocket: true).Host,
+            Connections.GetLocalEndpoint(pidFile: null, useSocket: false).Host,
+            Options.Port
+        );
 
     /// <summary>Opens a superuser session on the local server, even if all ordinary connections are in use.</summary>
     /// <param name="database">The database, or null for the configured one.</param>

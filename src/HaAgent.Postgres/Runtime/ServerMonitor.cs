@@ -65,7 +65,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
         );
         _heartbeatProbe = CreateProbe();
         _onDemandProbe = CreateProbe();
-        _lockFileOwner = new LockFileOwnerProbe(context, CreateProbe);
+        _lockFileOwner = new LockFileOwnerProbe(context);
         context.Postmaster.Changed += OnProcessChanged;
 
         // The server's state before the agent started is unknown. Publish the initial process state, which assumes that
@@ -175,6 +175,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
         }
 
         _childCrashes.Dispose();
+        _lockFileOwner.Reset();
         await _heartbeatProbe.DisposeAsync().ConfigureAwait(false);
         await _onDemandProbe.DisposeAsync().ConfigureAwait(false);
     }
@@ -192,9 +193,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
                 return before;
             }
 
-            var reason = process is ServerProcess.Running or ServerProcess.Unknown
-                ? "not probed yet"
-                : "PostgreSQL is not running";
+            var reason = process.IsRunning ? "not probed yet" : "PostgreSQL is not running";
             return before with
             {
                 Process = process,
@@ -339,7 +338,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
         }
 
         var process = _context.Postmaster.Process;
-        if (process is ServerProcess.Running or ServerProcess.Unknown)
+        if (process.IsRunning)
         {
             // The password file may be on another file system, whose hang must block neither the poll nor the disk
             // thread.
@@ -477,6 +476,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
         var process = postmaster.Process;
         if (process is not (ServerProcess.None or ServerProcess.Unknown))
         {
+            _lockFileOwner.Reset();
             return;
         }
 
@@ -565,7 +565,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
         }
 
         var process = _context.Postmaster.Process;
-        if (process is not (ServerProcess.Running or ServerProcess.Unknown))
+        if (!process.IsRunning)
         {
             return new SqlReading.Unknown("PostgreSQL is not running");
         }

@@ -111,7 +111,7 @@ internal sealed class LogicalSlotCopier(ServerContext context)
         CancellationToken cancellationToken
     )
     {
-        if (!context.Postmaster.VerifyStopped())
+        if (!context.VerifyStopped())
         {
             return "a server is running";
         }

@@ -8,6 +8,10 @@ namespace HaAgent.Postgres.Sql;
 /// </summary>
 internal static class PostgresQueries
 {
+    /// <summary>Returns the start time of the postmaster in seconds since the epoch.</summary>
+    public const string PostmasterStartEpoch =
+        "SELECT pg_catalog.date_part('epoch', pg_catalog.pg_postmaster_start_time())::pg_catalog.int8";
+
     private const string OwnApplicationNames =
         $"'{PostgresConnections.ApplicationName}', '{PostgresConnections.ProbeApplicationName}', "
         + $"'{PostgresConnections.RoutineApplicationName}'";

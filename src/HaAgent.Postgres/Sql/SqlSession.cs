@@ -43,6 +43,10 @@ internal sealed class SqlSession : IAsyncDisposable
     /// </summary>
     public Stream TakeStream() => NpgsqlStream.Get(_connection);
 
+    /// <summary>Waits, without a time limit, until the server sends a notice or a notification.</summary>
+    /// <exception cref="NpgsqlException">The connection has ended.</exception>
+    public Task WaitForMessageAsync(CancellationToken cancellationToken) => _connection.WaitAsync(cancellationToken);
+
     /// <summary>Opens the connection. If the server refuses it and the source has a fallback, uses that.</summary>
     /// <exception cref="NpgsqlException">The connection failed.</exception>
     /// <exception cref="TimeoutException">The connection was not established in time.</exception>

@@ -338,13 +338,7 @@ public class PostmasterTests
             );
             Assert.False(a.Server.Signal(StopMode.Fast));
             single.StandardInput.Close();
-            await single.WaitForExitAsync(TestServer.Cancellation);
-            await Eventually.HoldsAsync(
-                "its exit is detected",
-                TestServer.WaitTimeout,
-                () => a.Server.Latest.Process is ServerProcess.None,
-                TestServer.Cancellation
-            );
+            await a.StartAsync(asPrimary: true); // The start must wait for a backend that is about to exit.
         }
         finally
         {
