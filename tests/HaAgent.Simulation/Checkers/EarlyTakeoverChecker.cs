@@ -15,6 +15,7 @@ internal sealed class EarlyTakeoverChecker(SimCluster cluster, GroundTruth truth
 
     /// <summary>For each node, the leader against which it last sent a request. The request may arrive late.</summary>
     private readonly Dictionary<string, string> _requests = [];
+    private readonly Dictionary<SimNode, string> _successors = [];
 
     public void OnIterationCompleted(SimNode node, NodeStatus status)
     {
@@ -30,6 +31,7 @@ internal sealed class EarlyTakeoverChecker(SimCluster cluster, GroundTruth truth
         if (_requests.Remove(holder, out var target) && target == previous && cluster.Find(previous) is { } deposed)
         {
             cluster.World.Count(Counter);
+            _successors[deposed] = holder;
             truth.OnDeposed(deposed);
         }
     }
@@ -42,7 +44,10 @@ internal sealed class EarlyTakeoverChecker(SimCluster cluster, GroundTruth truth
         }
 
         cluster.World.Count("commit of a deposed leader");
-        var isLost = cluster.LeaderNode is { Server: { IsWritable: true } successor } && !successor.Contains(ack);
+
+        // An operator may have put the deposed node's name back in the leader key.
+        var successor = cluster.LeaderNode == node ? cluster.Find(_successors[node]) : cluster.LeaderNode;
+        var isLost = successor is { Server.IsWritable: true } && !successor.Server.Contains(ack);
         if (isLost || ack.StandbyConfirmations == 0)
         {
             var message = $"the deposed {node} acknowledged a commit that its successor may lack";

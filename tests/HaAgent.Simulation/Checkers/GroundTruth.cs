@@ -41,6 +41,9 @@ internal sealed class GroundTruth(SimCluster cluster, FailoverRequestTracker fai
     private TimeSpan _asynchronousUntil = TimeSpan.MaxValue;
     private TimeSpan _rolledBackAt;
 
+    /// <summary>When the node whose name an operator has put in the leader key must have read that key.</summary>
+    private TimeSpan _keyEditNoticedBy;
+
     public SimCluster Cluster => cluster;
 
     /// <summary>True from a DCS rollback until the earlier leases have ended and a leader accepts writes.</summary>
@@ -52,7 +55,7 @@ internal sealed class GroundTruth(SimCluster cluster, FailoverRequestTracker fai
     private TimeSpan LongestLease => TimeSpan.FromSeconds(cluster.LongestTtl);
 
     /// <summary>An agent reads the DCS once per <c>loop_wait</c>, and needs one more request for the lock.</summary>
-    private TimeSpan ResumeNoticeDelay =>
+    private TimeSpan NoticeDelay =>
         TimeSpan.FromSeconds(cluster.Timing.LoopWait + (2 * cluster.Timing.RetryTimeout));
 
     /// <summary>Subscribes to the cluster's events. It must be called before any checker subscribes.</summary>
@@ -104,7 +107,8 @@ internal sealed class GroundTruth(SimCluster cluster, FailoverRequestTracker fai
 
     /// <summary>Returns true if a deposed node's lease may not have ended, unless it leads again.</summary>
     public bool IsDeposed(SimNode node) =>
-        IsMarked(node, Circumstance.Deposed) && !(cluster.Leader == node.Name && CanReadDcs(node));
+        IsMarked(node, Circumstance.Deposed)
+        && !(cluster.Leader == node.Name && CanReadDcs(node) && Now >= _keyEditNoticedBy);
 
     /// <summary>Returns true in a pause, and afterward until the node can have noticed its end.</summary>
     public bool MayBePaused(SimNode node) => _isPaused || Now < _pausedUntil.GetValueOrDefault(node);
@@ -132,8 +136,13 @@ internal sealed class GroundTruth(SimCluster cluster, FailoverRequestTracker fai
 
             if (_isPaused || (MayBePaused(node) && !CanReadDcs(node)))
             {
-                _pausedUntil[node] = Now + ResumeNoticeDelay;
+                _pausedUntil[node] = Now + NoticeDelay;
             }
+        }
+
+        if (Now < _keyEditNoticedBy && cluster.LeaderNode is { } named && !CanReadDcs(named))
+        {
+            _keyEditNoticedBy = Now + NoticeDelay;
         }
 
         _unfencedSinceTakeover.RemoveWhere(node => !node.Server.HasProcesses);
@@ -199,7 +208,11 @@ internal sealed class GroundTruth(SimCluster cluster, FailoverRequestTracker fai
                 _asynchronousUntil = _isSynchronousModeSet ? _asynchronousUntil : TimeSpan.MaxValue;
                 break;
             case { Path: SimCluster.Prefix + "leader", Cause.Kind: KeyChangeCause.Operator }:
+                _keyEditNoticedBy = Now + NoticeDelay;
                 OnLeaderKeyEdited(change.Before?.Value.ToStringUtf8());
+                break;
+            case { Path: SimCluster.Prefix + "leader", Cause.Kind: KeyChangeCause.Client }:
+                _keyEditNoticedBy = Now;
                 break;
             case { Path: SimCluster.Prefix + "leader", Cause.Kind: KeyChangeCause.EarlyRevoke, Before: { } key }
                 when cluster.Find(key.Value.ToStringUtf8()) is { } holder:
