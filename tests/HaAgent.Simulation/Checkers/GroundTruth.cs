@@ -37,7 +37,6 @@ internal sealed class GroundTruth(SimCluster cluster, FailoverRequestTracker fai
     /// <summary>The nodes whose server has not stopped since an early takeover deposed it.</summary>
     private readonly HashSet<SimNode> _unfencedSinceTakeover = [];
     private bool _isPaused;
-    private bool _isSynchronousModeSet;
     private TimeSpan _asynchronousUntil = TimeSpan.MaxValue;
     private TimeSpan _rolledBackAt;
 
@@ -158,7 +157,7 @@ internal sealed class GroundTruth(SimCluster cluster, FailoverRequestTracker fai
 
         IsDcsRepairPending &= Now <= _rolledBackAt + LongestLease;
         if (
-            _isSynchronousModeSet
+            cluster.Synchronous.Mode != "off"
             && _asynchronousUntil > Now
             && cluster.Etcd.Find(SimCluster.Prefix + "sync") is not null
         )
@@ -204,8 +203,7 @@ internal sealed class GroundTruth(SimCluster cluster, FailoverRequestTracker fai
             case { Path: SimCluster.Prefix + "config", After: { } key }:
                 var config = JsonNode.Parse(key.Value.Span)!;
                 _isPaused = config["pause"] is not null;
-                _isSynchronousModeSet = config["synchronous_mode"] is not null;
-                _asynchronousUntil = _isSynchronousModeSet ? _asynchronousUntil : TimeSpan.MaxValue;
+                _asynchronousUntil = cluster.Synchronous.Mode != "off" ? _asynchronousUntil : TimeSpan.MaxValue;
                 break;
             case { Path: SimCluster.Prefix + "leader", Cause.Kind: KeyChangeCause.Operator }:
                 _keyEditNoticedBy = Now + NoticeDelay;

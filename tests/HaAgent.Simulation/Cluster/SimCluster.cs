@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
 using HaAgent.Core.Node;
 using HaAgent.Core.State.Requests;
@@ -31,6 +32,7 @@ internal sealed class SimCluster
 
     private readonly List<(SimAgent Agent, PendingRequest Pending)> _requests = [];
     private readonly Dictionary<string, SimNode> _byName = [];
+    private (string Mode, bool IsStrict, int Nodes) _requestedSync;
     private bool _isPauseRequested;
     private bool _hasHadLeader;
     private bool _hasFailsafeSetting;
@@ -68,6 +70,7 @@ internal sealed class SimCluster
 
         Etcd.KeyChanged += change => _hasHadLeader |= change.Path == Prefix + "leader" && change.After is not null;
         Etcd.KeyChanged += TrackOperations;
+        Etcd.KeyChanged += TrackSynchronousMode;
         Postgres = new(world) { Archive = null };
         Nodes = [.. hosts.Select(host => new SimNode(this, host, new SimServer(Postgres, host, host.Name)))];
         foreach (var node in Nodes)
@@ -106,9 +109,9 @@ internal sealed class SimCluster
     public (int Ttl, int LoopWait, int RetryTimeout) Timing { get; private set; }
 
     /// <summary>
-    /// The last written <c>synchronous_mode</c>, <c>synchronous_mode_strict</c> and <c>synchronous_node_count</c>.
+    /// The committed <c>synchronous_mode</c> and <c>synchronous_mode_strict</c>. An operator's change can be lost.
     /// </summary>
-    public (string Mode, bool IsStrict, int Nodes) Synchronous { get; private set; }
+    public (string Mode, bool IsStrict) Synchronous { get; private set; }
 
     /// <summary><c>failsafe_mode</c> as last written to <c>/config</c>.</summary>
     public bool IsFailsafe => _hasFailsafeSetting || _hasFastProfile;
@@ -250,6 +253,16 @@ internal sealed class SimCluster
         }
     }
 
+    private void TrackSynchronousMode(KeyChange change)
+    {
+        // The agents keep their settings while the key is missing.
+        if (change is { Path: Prefix + "config", After: { } key })
+        {
+            var config = JsonNode.Parse(key.Value.Span)!;
+            Synchronous = ((string?)config["synchronous_mode"] ?? "off", (bool?)config["synchronous_mode_strict"] ?? false);
+        }
+    }
+
     private void TrackOperations(KeyChange change)
     {
         var (before, none, json) = (Operations, OperationRecords.None, OperationJson.Default);
@@ -337,9 +350,9 @@ internal sealed class SimCluster
                 Ttl = Timing.Ttl,
                 LoopWait = Timing.LoopWait,
                 RetryTimeout = Timing.RetryTimeout,
-                SyncMode = Synchronous.Mode,
-                IsStrict = Synchronous.IsStrict,
-                SyncNodeCount = Synchronous.Nodes,
+                SyncMode = _requestedSync.Mode,
+                IsStrict = _requestedSync.IsStrict,
+                SyncNodeCount = _requestedSync.Nodes,
                 Failsafe = _hasFailsafeSetting,
                 HasFastProfile = _hasFastProfile,
             }
@@ -372,7 +385,8 @@ internal sealed class SimCluster
     public void ResetSettings()
     {
         Timing = (Plan.Ttl, Plan.LoopWait, Plan.RetryTimeout);
-        Synchronous = (Plan.SyncMode, Plan.IsStrict, Plan.SyncNodeCount);
+        _requestedSync = (Plan.SyncMode, Plan.IsStrict, Plan.SyncNodeCount);
+        Synchronous = (Plan.SyncMode, Plan.IsStrict);
         (_hasFailsafeSetting, _hasFastProfile) = (Plan.Failsafe, Plan.HasFastProfile);
     }
 
@@ -400,7 +414,7 @@ internal sealed class SimCluster
 
     public void ChangeSynchronousMode((string Mode, bool IsStrict, int Nodes) settings)
     {
-        Synchronous = settings;
+        _requestedSync = settings;
         PutConfig(_isPauseRequested);
     }
 

@@ -236,15 +236,11 @@ internal static class OperatorFaults
 
     private static ActiveFault ChangeSynchronousMode(FaultContext context)
     {
-        context.Cluster.ChangeSynchronousMode(
-            (
-                context.Random.Pick(["on", "quorum", "quorum", "on", "off"]),
-                context.Random.NextBool(0.3),
-                context.Random.Pick([1, 2])
-            )
-        );
+        var mode = context.Random.Pick(["on", "quorum", "quorum", "on", "off"]);
+        var settings = (mode, context.Random.NextBool(0.3), context.Random.Pick([1, 2]));
+        context.Cluster.ChangeSynchronousMode(settings);
         context.RecordHit("synchronous mode changed");
-        return new($"{context.Cluster.Synchronous}", TimeSpan.Zero);
+        return new($"{settings}", TimeSpan.Zero);
     }
 
     /// <summary>Selects the fast failover profile. A later change of the configuration removes it.</summary>
