@@ -1,3 +1,4 @@
+using HaAgent.Model.Operations;
 using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Checkers;
@@ -79,7 +80,7 @@ internal sealed class AvailabilityChecker(SimCluster cluster, InvariantJudge jud
         CheckCount++;
 
         // The operator may resume an operation long after the fault that interrupted it.
-        var isStable = cluster.World.Time.Now > StableFrom && cluster.Operations.Last is not { IsRunning: true };
+        var isStable = cluster.World.Time.Now > StableFrom && !IsStoppedByOperation(node);
         if (_areStopsForbidden || isStable)
         {
             cluster.Violations.Add("L3", $"the primary {node} was stopped ({description}) without a fault");
@@ -128,9 +129,21 @@ internal sealed class AvailabilityChecker(SimCluster cluster, InvariantJudge jud
         );
     }
 
+    private bool IsStoppedByOperation(SimNode node)
+    {
+        if (cluster.Operations.State.Hold?.Generation > node.Server.Directory.Branch?.Generation)
+        {
+            return true;
+        }
+
+        return cluster.Operations.Last is { IsRunning: true, Current: { } step }
+            && step.Member == node.Name
+            && step.Action is StepAction.RestartLeader or StepAction.Switchover or StepAction.StepDown;
+    }
+
     private bool IsStopRequested(SimNode node) =>
         node.Agent is { IsShutdownRequested: true }
         || cluster.World.Time.Now <= node.RestartDueAt + TimeSpan.FromSeconds(1)
-        || cluster.Operations.State.Hold?.Generation > node.Server.Directory.Branch?.Generation
+        || IsStoppedByOperation(node)
         || (cluster.Etcd.Keyspace.Find(SimCluster.Prefix + "failover")?.Value.Length > "{}".Length);
 }
