@@ -2,6 +2,7 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
+using HaAgent.Operations.Steps;
 
 namespace HaAgent.Operations.Plans;
 
@@ -59,6 +60,11 @@ internal sealed class DrainPlan(ClusterState cluster, ClusterOperation operation
         if (Name == Leader && !Replicas.Any(CanLead))
         {
             return "no other member can become the leader; see haagentctl why";
+        }
+
+        if (Name == Leader && SwitchoverCandidates.AreExcludedBySite(Cluster, settings.Sync))
+        {
+            return "synchronous_cross_site allows no synchronous standby that could take over; change that setting";
         }
 
         return settings.Sync is { IsOn: true, IsStrict: true } && SyncCandidateCount <= 0

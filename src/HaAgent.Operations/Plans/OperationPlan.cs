@@ -104,12 +104,9 @@ public abstract class OperationPlan(ClusterState cluster, ClusterOperation opera
     protected bool IsSynchronous(Member replica) =>
         cluster.Sync.Voters.Contains(replica.Name.Value, StringComparer.OrdinalIgnoreCase);
 
-    protected bool CanLead(Member replica) =>
-        replica is { IsRunning: true, Tags.NoFailover: false } && (!cluster.Sync.IsActive || CanBeSynchronous(replica));
+    protected bool CanLead(Member replica) => SwitchoverCandidates.CanLead(cluster, replica);
 
-    protected bool CanBeSynchronous(Member replica) =>
-        replica is { IsRunning: true, Tags.AllowsSync: true }
-        && !Replicas.Any(upstream => upstream.Name == replica.Tags.ReplicateFrom);
+    protected bool CanBeSynchronous(Member replica) => SwitchoverCandidates.CanBeSynchronous(cluster, replica);
 
     protected string? FindPatroni() =>
         GetSteps().FirstOrDefault(step => cluster.FindMember(new(step.Member)) is { RunsHaAgent: false }) is { } found

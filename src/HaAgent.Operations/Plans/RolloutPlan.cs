@@ -1,6 +1,7 @@
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;
+using HaAgent.Operations.Steps;
 
 namespace HaAgent.Operations.Plans;
 
@@ -73,8 +74,7 @@ internal sealed class RolloutPlan(ClusterState cluster, ClusterOperation operati
                 steps.AddRange(replicas.Where(step => GetPending(step.Member).CanApply(leader: null)).Take(1));
             }
 
-            // A promoted replica would keep the higher limit.
-            var switchesOver = !lowersLimit && !Operation.Request.KeepLeader && Replicas.Any(CanLead);
+            var switchesOver = RestartBySwitchoverStep.IsWanted(Operation.Request, leader) && Replicas.Any(CanLead);
             steps.Add(new(switchesOver ? StepAction.Switchover : StepAction.RestartLeader, Leader));
         }
 

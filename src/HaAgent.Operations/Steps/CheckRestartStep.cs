@@ -17,6 +17,15 @@ internal sealed class CheckRestartStep : StepType
         await step.Member.WaitForSettingsAsync(step.Cancellation);
         var outcome = await RestartStep.FindPendingAsync(step);
         await step.Host.CheckStartAsync();
+        var switchesOver = step.Member.IsLeader && RestartBySwitchoverStep.IsWanted(step.Operation.Request, outcome.Pending);
+        if (switchesOver && step.Member.Status is { LastCluster: { } cluster } status)
+        {
+            StepFailedException.Require(
+                !SwitchoverCandidates.AreExcludedBySite(cluster, status.Settings.Sync),
+                "synchronous_cross_site allows no synchronous standby that could take over; change that setting, or use --keep-leader"
+            );
+        }
+
         return outcome with
         {
             IsArchiving = step.Member.IsLeader && await step.Tools.Backups.IsArchivingAsync(step.Cancellation),

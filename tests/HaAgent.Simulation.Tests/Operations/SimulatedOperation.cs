@@ -18,7 +18,7 @@ internal sealed class SimulatedOperation
     private OperationSlot _slot;
 
     /// <param name="seed">Its three lowest bits choose the replication mode and the DCS.</param>
-    public SimulatedOperation(int seed, SimBackend? backend = null)
+    public SimulatedOperation(int seed, SimBackend? backend = null, string? crossSite = null)
     {
         IsSynchronous = seed % 2 == 0;
         Cluster = new(
@@ -26,6 +26,7 @@ internal sealed class SimulatedOperation
             new()
             {
                 SyncMode = IsSynchronous ? "on" : "off",
+                CrossSite = crossSite,
                 Backend = backend ?? Enum.GetValues<SimBackend>()[seed / 2 % 4],
             }
         );
@@ -57,11 +58,12 @@ internal sealed class SimulatedOperation
 
     private TimeSpan Now => Cluster.World.Time.Now;
 
-    public void Start(OperationKind kind)
+    public void Start(OperationKind kind, bool keepLeader = false)
     {
         _target = kind == OperationKind.Restore ? Commits[^20] : null;
         var request = new OperationRequest(kind, kind == OperationKind.Drain ? Cluster.Leader : null, DrainSeconds: 1)
         {
+            KeepLeader = keepLeader,
             Target = new(Lsn: _target?.Lsn.Value),
         };
         _slot = kind is OperationKind.Backup or OperationKind.Verify ? OperationSlot.Backup : OperationSlot.Runbook;

@@ -51,7 +51,15 @@ internal sealed class OperationPhase(FaultContext context, Action<FaultKind> inj
         Cluster.Nodes.ToList().ForEach(node => node.OutdatedPid = node.Server.Instance!.Pid);
         context.World.Count($"operation on {Cluster.Plan.Backend}");
         yield return PhaseWait.For(TimeSpan.FromSeconds(2));
-        yield return Request(cluster => OperationTransitions.Start(cluster, request, Cluster.Nodes[0].Agent!.UtcNow));
+        if (request.Kind == OperationKind.Rollout && !CanSwitchOver())
+        {
+            Write(cluster => Start(cluster, request));
+            yield return new(IsRefused, TimeSpan.FromSeconds(30), "the checks refuse a rollout that cannot switch over");
+            yield return PhaseWait.For(TimeSpan.FromSeconds(2));
+            request = request with { KeepLeader = true };
+        }
+
+        yield return Request(cluster => Start(cluster, request));
 
         var faultCount = context.Random.Pick([0, 1, 1, 2]);
         for (var i = 0; i < faultCount; i++)
@@ -62,7 +70,7 @@ internal sealed class OperationPhase(FaultContext context, Action<FaultKind> inj
         }
 
         yield return WaitForEnd();
-        if (faultCount == 0 && (request.Kind != OperationKind.Rollout || CanSwitchOver()))
+        if (faultCount == 0)
         {
             yield return new(
                 () => Operation!.State == OperationState.Succeeded,
@@ -91,13 +99,22 @@ internal sealed class OperationPhase(FaultContext context, Action<FaultKind> inj
 
     private PhaseWait WaitForEnd() => new(() => !Operation!.IsRunning, Timeout, "the operation ends");
 
+    private bool IsRefused() => Operation is { State: OperationState.Failed, Current.Action: StepAction.CheckRestart };
+
+    private ClusterOperation Start(ClusterState cluster, OperationRequest request) =>
+        OperationTransitions.Start(cluster, request, Cluster.Nodes[0].Agent!.UtcNow);
+
     private PhaseWait Request(Func<ClusterState, ClusterOperation> change)
+    {
+        Write(change);
+        return new(() => Operation is { IsRunning: true }, TimeSpan.FromSeconds(30), "the operation starts");
+    }
+
+    private void Write(Func<ClusterState, ClusterOperation> change)
     {
         foreach (var node in Cluster.Nodes)
         {
             node.Agent?.WriteOperation(change); // The compare-and-set lets one of the writes succeed.
         }
-
-        return new(() => Operation is { IsRunning: true }, TimeSpan.FromSeconds(30), "the operation starts");
     }
 }
