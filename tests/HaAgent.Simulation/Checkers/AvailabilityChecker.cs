@@ -12,7 +12,8 @@ internal sealed class AvailabilityChecker(SimCluster cluster, InvariantJudge jud
     /// <summary>The coverage counter for the samples in which L3 applied although the cluster was degraded.</summary>
     public const string Protected = "L3 applied in a degraded cluster";
 
-    private readonly Dictionary<SimNode, TimeSpan> _mayBeStoppedUntil = [];
+    private readonly Dictionary<SimNode, TimeSpan> _ownCauseUntil = [];
+    private readonly Dictionary<SimNode, TimeSpan> _leaseAtRiskUntil = [];
     private readonly Dictionary<SimNode, TimeSpan> _lastStalledAt = [];
     private bool _areStopsForbidden;
 
@@ -51,10 +52,14 @@ internal sealed class AvailabilityChecker(SimCluster cluster, InvariantJudge jud
                 _lastStalledAt[node] = cluster.World.Time.Now;
             }
 
-            if (HasFault(node) || !CanRenewLease(node) || IsStopRequested(node))
+            // The agent may act on a fault that has just ended, or on a lease that it could not renew in time.
+            if (HasFault(node) || IsStopRequested(node))
             {
-                // The agent may act on a fault that has just ended, or on a lease that it could not renew in time.
-                _mayBeStoppedUntil[node] = cluster.World.Time.Now + ReactionTime;
+                _ownCauseUntil[node] = cluster.World.Time.Now + ReactionTime;
+            }
+            else if (!CanRenewLease(node))
+            {
+                _leaseAtRiskUntil[node] = cluster.World.Time.Now + ReactionTime;
             }
             else if (node.Server.IsWritable && !MayBeStopped(node) && !cluster.IsHealthy)
             {
@@ -96,7 +101,11 @@ internal sealed class AvailabilityChecker(SimCluster cluster, InvariantJudge jud
         }
     }
 
-    private bool MayBeStopped(SimNode node) => cluster.World.Time.Now <= _mayBeStoppedUntil.GetValueOrDefault(node);
+    /// <summary>Returns whether a recent request, or a fault of the node itself, allows a stop.</summary>
+    public bool HasOwnCauseForStop(SimNode node) => cluster.World.Time.Now <= _ownCauseUntil.GetValueOrDefault(node);
+
+    private bool MayBeStopped(SimNode node) =>
+        HasOwnCauseForStop(node) || cluster.World.Time.Now <= _leaseAtRiskUntil.GetValueOrDefault(node);
 
     private static bool HasFault(SimNode node) =>
         node.Server.Faults is not { IsDiskFull: false, IsDiskNearlyFull: false, IsDiskHung: false }

@@ -125,12 +125,12 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantJudge judge)
     }
 
     /// <summary>
-    /// Returns false if the node must not win regardless of its WAL position. That applies if the node is tagged
-    /// <c>nofailover</c>, if its data was reverted, or if <c>/sync</c> has quorum 0 and does not name the node.
+    /// Returns false if the node must not win regardless of its WAL position. That applies if the node is drained,
+    /// if its data was reverted, or if <c>/sync</c> has quorum 0 and does not name the node.
     /// </summary>
     public bool IsEligible(SimNode node)
     {
-        if (node.Agent is { StatusCache.Latest.Settings.Tags.NoFailover: true } || node.Server.Directory.IsReverted)
+        if (cluster.Operations.State.IsDrained(new(node.Name)) || node.Server.Directory.IsReverted)
         {
             return false;
         }

@@ -1,25 +1,12 @@
-using HaAgent.Core.Node;
-using HaAgent.Core.Reasons;
-using HaAgent.Model.Values;
-using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>Checks that in failsafe mode a DCS outage does not stop a primary that can reach all members.</summary>
-internal sealed class FailsafeAvailabilityChecker(SimCluster cluster, InvariantJudge judge)
+internal sealed class FailsafeAvailabilityChecker(SimCluster cluster, InvariantJudge judge, AvailabilityChecker availability)
 {
     private readonly Dictionary<SimNode, TimeSpan> _lastDisturbedAt = [];
-    private readonly Dictionary<SimNode, NodeState> _states = [];
     private string? _leader;
-
-    public void OnEventApplied(SimAgent agent, NodeEvent nodeEvent, NodeState newState)
-    {
-        if (cluster.Find(agent.Process.Host.Name) is { } node)
-        {
-            _states[node] = newState;
-        }
-    }
 
     /// <summary>Called before each round of client writes.</summary>
     public void Sample()
@@ -38,28 +25,23 @@ internal sealed class FailsafeAvailabilityChecker(SimCluster cluster, InvariantJ
         }
     }
 
-    public void OnFenced(SimNode node, ReasonId reason)
+    public void OnPrimaryStopped(SimNode node, string description)
     {
-        if (reason is not (ReasonId.LeaseAboutToExpire or ReasonId.WriteAuthorityExpired))
-        {
-            return;
-        }
-
+        Sample();
         var undisturbedFor = cluster.World.Time.Now - _lastDisturbedAt.GetValueOrDefault(node, TimeSpan.Zero);
         if (
             undisturbedFor > TimeSpan.FromSeconds(cluster.LongestTtl)
+            && !availability.HasOwnCauseForStop(node)
             && cluster.World.Time.Now - cluster.LastRequestAt > TimeSpan.FromSeconds(cluster.LongestTtl)
         )
         {
-            var message = $"{node} was fenced ({reason}) although every member could have given a failsafe promise";
+            var message = $"{node} was stopped ({description}) although every member could have given a failsafe promise";
             judge.Report(new("availability", Symptom.PrimaryStopped, node, message));
         }
     }
 
     private bool IsSteadyFailsafePrimary(SimNode node) =>
-        _states.TryGetValue(node, out var state)
-        && state is { Failsafe.WrittenMembers: not null, IsShutdownRequested: false, Procedure: null }
-        && node.Server.IsWritable;
+        node.Server.IsWritable && node.Name == _leader && cluster.IsListedInFailsafeKey(node) == true;
 
     private static bool IsHealthy(SimNode node) =>
         node

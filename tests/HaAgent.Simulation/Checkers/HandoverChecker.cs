@@ -1,11 +1,12 @@
 using HaAgent.Core.Reasons;
+using HaAgent.Model.Server;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// Checks two invariants. "handover": no acknowledged commit is lost in a handover that the candidate has confirmed.
+/// Checks two invariants. "handover": no acknowledged commit is lost in a switchover or a confirmed handover.
 /// "lag": the winner of an election does not lag by more than <c>maximum_lag_on_failover</c>.
 /// </summary>
 internal sealed class HandoverChecker(SimCluster cluster, InvariantJudge judge)
@@ -21,10 +22,13 @@ internal sealed class HandoverChecker(SimCluster cluster, InvariantJudge judge)
     /// <summary>Called when the leader deletes the leader key.</summary>
     public void OnLockReleased(SimNode node)
     {
-        // The iteration that released the lock has ended, so use the last recorded reason. Ignore a commit that is no
-        // longer in this server's history: it belongs to an earlier handover.
+        // The agent's reason can only add a check, for the handovers after a crash and at a shutdown.
+        var mustBeLossless =
+            IsPlannedSwitchover(node) || node.LastReason is ReasonId.HandoverConfirmed or ReasonId.CrashHandoverConfirmed;
+
+        // Ignore a commit that is no longer in this server's history: it belongs to an earlier handover.
         _pendingHandover =
-            node.LastReason is ReasonId.HandoverConfirmed or ReasonId.CrashHandoverConfirmed
+            mustBeLossless
             && _lastAck.TryGetValue(node.Server, out var last)
             && node.Server.Contains(last)
                 ? (node, last, cluster.World.Time.Now)
@@ -70,6 +74,17 @@ internal sealed class HandoverChecker(SimCluster cluster, InvariantJudge judge)
                 $"{node} took over from {handover.From} without the acknowledged commit at {handover.Last.Lsn}";
             judge.Report(new("handover", Symptom.WorseCandidate, node, message) { Branch = handover.Last.Branch });
         }
+    }
+
+    /// <summary>An agent that is exiting, or whose disk has a fault, may release the lock unconfirmed.</summary>
+    private bool IsPlannedSwitchover(SimNode node)
+    {
+        var request = cluster.ReadDcs().Failover;
+        var isRequested = request.Leader.Value == node.Name && request.ScheduledAt is null;
+        var isStoppedCleanly =
+            node.Server.Directory.State == ControlState.ShutDown
+            && node.Server.Faults is { IsDiskFull: false, IsDiskNearlyFull: false, IsDiskHung: false };
+        return isRequested && isStoppedCleanly && node.Agent is { IsShutdownRequested: false };
     }
 
     /// <summary>Returns true if invariant S4 applies to the node's election instead of the limit on its lag.</summary>

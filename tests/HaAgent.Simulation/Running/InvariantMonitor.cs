@@ -82,13 +82,13 @@ internal sealed class InvariantMonitor
         _busyLoops = new(cluster);
         _callbacks = new(cluster);
         _prePromote = new(cluster);
-        _failsafeAvailability = new(cluster, Judge);
         _reachability = new(cluster);
         _gate = new(cluster, Truth, Judge, _reachability, _failovers, _elections);
         _undetectableRollbacks = new(cluster, Truth, _reachability, _synchronous);
         _newerHistory = new(cluster);
         Convergence = new(cluster, Judge);
         Availability = new(cluster, Judge);
+        _failsafeAvailability = new(cluster, Judge, Availability);
         WriteRecovery = new(cluster);
     }
 
@@ -117,14 +117,6 @@ internal sealed class InvariantMonitor
         _client.AboutToWrite += _slotLoss.Sample;
         _client.AboutToWrite += _failsafeAvailability.Sample;
         _cluster.EventApplied += _failsafePromises.OnEventApplied;
-        _cluster.EventApplied += _failsafeAvailability.OnEventApplied;
-        _cluster.IterationCompleted += (node, status) =>
-        {
-            if (status.Decision is Decision.Fence { Reason.Id: var reason })
-            {
-                _failsafeAvailability.OnFenced(node, reason);
-            }
-        };
         _cluster.Etcd.KeyChanged += OnKeyChanged;
         _cluster.Etcd.Faults.ReplyLost += lost =>
             Count(lost.WasApplied ? "fault reply lost" : "reply lost, nothing applied");
@@ -201,7 +193,9 @@ internal sealed class InvariantMonitor
         {
             if (server.IsWritable && originator != "operator")
             {
-                Availability.OnPrimaryStopped(GetNode(server), $"{mode} by the {originator}");
+                var description = $"{mode} by the {originator}";
+                Availability.OnPrimaryStopped(GetNode(server), description);
+                _failsafeAvailability.OnPrimaryStopped(GetNode(server), description);
             }
         };
     }
