@@ -41,11 +41,11 @@ internal static class Excuses
     public static readonly ImmutableArray<Excuse> All =
     [
         new(EarlyTakeover, TwoPrimaries, 600, [SecondWriter, LockOverlap, PrimaryWithoutLock], IsDeposed),
-        new("host thawed", TwoPrimaries, 80, UnfencedPrimary, Has(Circumstance.JustThawed)),
+        new("host thawed", TwoPrimaries, 65, UnfencedPrimary, Has(Circumstance.JustThawed)),
         new(
             "agent and guard down",
             TwoPrimaries,
-            130,
+            90,
             [.. UnfencedPrimary, DisarmedGuard],
             Has(Circumstance.Unguarded)
         ),
@@ -65,24 +65,24 @@ internal static class Excuses
             [SecondWriter, LockOverlap, LostCommit],
             Has(Circumstance.RevocationMissed)
         ),
-        new("lease revoked", LockEndsEarly, 60, [PrimaryWithoutLock, PrimaryStopped], Has(Circumstance.LeaseRevoked)),
+        new("lease revoked", LockEndsEarly, 50, [PrimaryWithoutLock, PrimaryStopped], Has(Circumstance.LeaseRevoked)),
         new(
             "leader key edited",
             LockEndsEarly,
-            250,
+            220,
             [PrimaryWithoutLock, PrimaryStopped, LockOverlap],
             Has(Circumstance.KeyEdited)
         ),
         new(
             "lock rolled back",
             LockEndsEarly,
-            60,
+            16,
             [PrimaryWithoutLock, PrimaryStopped, LockOverlap, OverestimatedAuthority, WrongWriteOutcome],
             Has(Circumstance.LockRolledBack)
         ),
         new("synchronous mode off", AsynchronousLoss, 20, [LostCommit, CommitAtRisk], WasSynchronousModeOff),
-        new("manual failover", Restores, 40, [LostCommit, OutdatedData], Has(Circumstance.OperatorOverride)),
-        new("undetectable revert", Restores, 15, [LostCommit], Has(Circumstance.UndetectableRevert)),
+        new("manual failover", Restores, 18, [LostCommit, OutdatedData], Has(Circumstance.OperatorOverride)),
+        new("undetectable revert", Restores, 12, [LostCommit], Has(Circumstance.UndetectableRevert)),
         new(
             "undetectable DCS rollback",
             Restores,
@@ -90,16 +90,16 @@ internal static class Excuses
             [SecondWriter, LockOverlap, LostCommit, CommitAtRisk],
             Has(Circumstance.UndetectableRollback)
         ),
-        new("every copy destroyed", SynchronousLoss, 80, [LostCommit], HaveFaultsDestroyedAllCopies),
-        new("timeline not in the DCS", TimelinesAndSlots, 20, [ReusedTimeline, WorseCandidate], IsTimelineUnrecorded),
+        new("every copy destroyed", SynchronousLoss, 70, [LostCommit], HaveFaultsDestroyedAllCopies),
+        new("timeline not in the DCS", TimelinesAndSlots, 10, [ReusedTimeline, WorseCandidate], IsTimelineUnrecorded),
         new("duplicate timeline ID", TimelinesAndSlots, 10, [WorseCandidate], HasDuplicateTimeline),
-        new("no copy of the slot", TimelinesAndSlots, 40, [LostSlot], LacksSlot),
+        new("no copy of the slot", TimelinesAndSlots, 12, [LostSlot], LacksSlot),
         new("no eligible member", OperatorNeeded, 15, [NotElected], IsIneligible),
-        new("data may be outdated", OperatorNeeded, 60, [WaitsForFailover], WasDataOrDcsReplaced),
-        new("diverged data kept", OperatorNeeded, 60, [WaitsForReinit], HasDiverged),
-        new("WAL removed", OperatorNeeded, 60, [NotStreaming], IsNeededWalRemovedEverywhere),
+        new("data may be outdated", OperatorNeeded, 45, [WaitsForFailover], WasDataOrDcsReplaced),
+        new("diverged data kept", OperatorNeeded, 18, [WaitsForReinit], HasDiverged),
+        new("WAL removed", OperatorNeeded, 14, [NotStreaming], IsNeededWalRemovedEverywhere),
         new("incomplete base backup", OperatorNeeded, 10, [NotStreaming], HasUnmarkedPartialCopy),
-        new("second cluster", Restores, 15, [NotElected, NotStreaming], BelongsToOtherCluster),
+        new("second cluster", Restores, 10, [NotElected, NotStreaming], BelongsToOtherCluster),
     ];
 
     private static ImmutableArray<Symptom> UnfencedPrimary =>
