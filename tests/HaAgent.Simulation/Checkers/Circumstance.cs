@@ -15,14 +15,8 @@ internal enum Circumstance
     /// <summary>An early takeover has replaced the node.</summary>
     Deposed,
 
-    /// <summary>The DCS was rolled back while the deposed server still ran as a primary.</summary>
-    TakeoverRolledBack,
-
     /// <summary>The DCS has ended the lease or session of the node's lock early.</summary>
     LeaseRevoked,
-
-    /// <summary>That happened on etcd, and the new leader's agent could not observe the lease at the time.</summary>
-    RevocationMissed,
 
     /// <summary>An operator has deleted or overwritten the leader key on which the node relied.</summary>
     KeyEdited,
@@ -38,11 +32,6 @@ internal enum Circumstance
 
     /// <summary>The revert of a whole disk has removed the commit, and no record shows that.</summary>
     UndetectableRevert,
-
-    /// <summary>
-    /// After a DCS rollback, a node with an outdated record could not reach the members that know more.
-    /// </summary>
-    UndetectableRollback,
 
     /// <summary>An agent has rewound or removed the only data directory with the commit.</summary>
     LastCopyRemovedByAgent,

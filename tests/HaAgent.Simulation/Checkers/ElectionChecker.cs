@@ -154,23 +154,6 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantJudge judge)
         && sync.Leader == primary.Name
         && sync.Standbys.Contains(standby.Name);
 
-    /// <summary>
-    /// Returns true if <paramref name="history"/> contains a different timeline with the same ID as
-    /// <paramref name="timeline"/>.
-    /// </summary>
-    public static bool HasDuplicateTimeline(WalBranch? history, WalBranch? timeline)
-    {
-        for (var ancestor = history; ancestor is not null; ancestor = ancestor.Parent)
-        {
-            if (ancestor != timeline && ancestor.TimelineId == timeline?.TimelineId)
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
-
     private SyncKeyValue? ReadSyncKey() =>
         cluster.Synchronous.Mode != "off" && cluster.Etcd.Find(SimCluster.Prefix + "sync") is { } stored
             ? SyncKeyValue.Parse(stored.Value)

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using HaAgent.Simulation.Cluster;
-using HaAgent.Simulation.Postgres;
 using static HaAgent.Simulation.Checkers.Symptom;
 
 namespace HaAgent.Simulation.Checkers;
@@ -29,7 +28,6 @@ internal static class Excuses
 {
     public const string EarlyTakeover = "early takeover";
 
-    private const string Assumptions = "docs/safety/guarantees.md#assumptions";
     private const string TwoPrimaries = "docs/safety/guarantees.md#when-two-primaries-are-possible";
     private const string LockEndsEarly = "docs/safety/guarantees.md#a-leader-lock-that-ends-early";
     private const string AsynchronousLoss = "docs/safety/guarantees.md#data-loss-with-asynchronous-replication";
@@ -57,14 +55,6 @@ internal static class Excuses
             [SecondWriter, LostCommit],
             Has(Circumstance.UnpublishedAtKeyEdit)
         ),
-        new("DCS restored during a takeover", TwoPrimaries, 10, [SecondWriter, LostCommit], WasTakeoverUndone),
-        new(
-            "revocation missed",
-            Assumptions,
-            10,
-            [SecondWriter, LockOverlap, LostCommit],
-            Has(Circumstance.RevocationMissed)
-        ),
         new("lease revoked", LockEndsEarly, 50, [PrimaryWithoutLock, PrimaryStopped], Has(Circumstance.LeaseRevoked)),
         new(
             "leader key edited",
@@ -83,22 +73,12 @@ internal static class Excuses
         new("synchronous mode off", AsynchronousLoss, 20, [LostCommit, CommitAtRisk], WasSynchronousModeOff),
         new("manual failover", Restores, 18, [LostCommit, OutdatedData], Has(Circumstance.OperatorOverride)),
         new("undetectable revert", Restores, 12, [LostCommit], Has(Circumstance.UndetectableRevert)),
-        new(
-            "undetectable DCS rollback",
-            Restores,
-            15,
-            [SecondWriter, LockOverlap, LostCommit, CommitAtRisk],
-            Has(Circumstance.UndetectableRollback)
-        ),
         new("every copy destroyed", SynchronousLoss, 70, [LostCommit], HaveFaultsDestroyedAllCopies),
         new("timeline not in the DCS", TimelinesAndSlots, 10, [ReusedTimeline, WorseCandidate], IsTimelineUnrecorded),
-        new("duplicate timeline ID", TimelinesAndSlots, 10, [WorseCandidate], HasDuplicateTimeline),
         new("no copy of the slot", TimelinesAndSlots, 12, [LostSlot], LacksSlot),
-        new("no eligible member", OperatorNeeded, 15, [NotElected], IsIneligible),
         new("data may be outdated", OperatorNeeded, 45, [WaitsForFailover], WasDataOrDcsReplaced),
         new("diverged data kept", OperatorNeeded, 18, [WaitsForReinit], HasDiverged),
         new("WAL removed", OperatorNeeded, 14, [NotStreaming], IsNeededWalRemovedEverywhere),
-        new("incomplete base backup", OperatorNeeded, 10, [NotStreaming], HasUnmarkedPartialCopy),
         new("second cluster", Restores, 10, [NotElected, NotStreaming], BelongsToOtherCluster),
     ];
 
@@ -114,9 +94,6 @@ internal static class Excuses
 
     private static bool IsDeposed(GroundTruth truth, Breach breach) => truth.IsDeposed(breach.Node);
 
-    private static bool WasTakeoverUndone(GroundTruth truth, Breach breach) =>
-        truth.Has(breach.Node, Circumstance.TakeoverRolledBack);
-
     private static bool WasSynchronousModeOff(GroundTruth truth, Breach breach) =>
         truth.WasAsynchronousSince(breach.Commit?.At ?? truth.Cluster.World.Time.Now);
 
@@ -130,35 +107,7 @@ internal static class Excuses
         && !branch.Includes(own, end, branch.End)
         && truth.MayBeUnrecorded(branch);
 
-    private static bool HasDuplicateTimeline(GroundTruth _, Breach breach) =>
-        breach.Node.Server.Directory.Branch is { } own
-        && (
-            ElectionChecker.HasDuplicateTimeline(breach.Branch, own)
-            || ElectionChecker.HasDuplicateTimeline(breach.Branch, own.Parent)
-        );
-
     private static bool LacksSlot(GroundTruth _, Breach breach) => LogicalSlotChecker.FindSlot(breach.Node) is null;
-
-    private static bool IsIneligible(GroundTruth truth, Breach breach)
-    {
-        var (cluster, directory) = (truth.Cluster, breach.Node.Server.Directory);
-        if (directory.Content is DirectoryContent.Empty or DirectoryContent.Partial)
-        {
-            return true;
-        }
-
-        var dcs = cluster.ReadDcs();
-        if (cluster.Plan.CheckTimeline && directory.WalEnd.Timeline < dcs.ClusterTimeline)
-        {
-            return true;
-        }
-
-        var isListed = dcs.Sync.Leader.Value == breach.Node.Name || dcs.Sync.Voters.Contains(breach.Node.Name);
-
-        // A volume that was mounted again hides the directory with which the node was listed in /sync.
-        var mayLackCommits = !dcs.Sync.Leader.IsNone && (!isListed || directory.WasRemounted);
-        return mayLackCommits || dcs.Status.Optime.AheadOf(directory.Written).Value > cluster.MaximumLag;
-    }
 
     private static bool WasDataOrDcsReplaced(GroundTruth truth, Breach _) =>
         truth.IsDcsRepairPending || truth.Cluster.Nodes.Any(node => node.Server.Directory.WasReplaced);
@@ -179,13 +128,6 @@ internal static class Excuses
         var sources = truth.Cluster.Nodes.Where(node => node == leader || node.StreamsFrom(leader));
         return sources.All(source => source.Server.Directory.OldestLsn > needed);
     }
-
-    /// <summary>
-    /// A later base backup has removed the marker, so the agent cannot prove that it created the files.
-    /// </summary>
-    private static bool HasUnmarkedPartialCopy(GroundTruth _, Breach breach) =>
-        breach.Node.Server.Directory
-            is { WasRemounted: true, Content: DirectoryContent.Partial, HasCreationMarker: false };
 
     private static bool BelongsToOtherCluster(GroundTruth truth, Breach breach) =>
         truth.Cluster.Etcd.WasRolledBack

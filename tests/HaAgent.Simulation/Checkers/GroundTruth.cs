@@ -22,16 +22,13 @@ internal sealed class GroundTruth(SimCluster cluster, FailoverRequestTracker fai
         Circumstance.JustThawed,
         Circumstance.Unguarded,
         Circumstance.PausedWithoutLock,
-        Circumstance.RevocationMissed,
         Circumstance.UnpublishedAtKeyEdit,
-        Circumstance.UndetectableRollback,
     ];
 
     private readonly Dictionary<(SimNode, Circumstance), TimeSpan> _nodeMarksUntil = [];
     private readonly HashSet<(CommitAck, Circumstance)> _commitMarks = [];
     private readonly List<CommitAck> _synchronousCommits = [];
     private readonly Dictionary<SimNode, TimeSpan> _pausedUntil = [];
-    private readonly Dictionary<SimNode, TimeSpan> _dcsUnreadableAt = [];
     private readonly Dictionary<WalBranch, bool> _mayBeUnrecorded = [];
 
     /// <summary>The nodes whose server has not stopped since an early takeover deposed it.</summary>
@@ -79,7 +76,6 @@ internal sealed class GroundTruth(SimCluster cluster, FailoverRequestTracker fai
             Circumstance.PausedWithoutLock => MayBePaused(node)
                 && LacksLock(node)
                 && !_unfencedSinceTakeover.Contains(node),
-            Circumstance.RevocationMissed => HasSuccessorMissedRevocation(node),
             Circumstance.OperatorOverride => failovers.IsForced(node),
             _ => IsMarked(node, circumstance),
         };
@@ -128,11 +124,6 @@ internal sealed class GroundTruth(SimCluster cluster, FailoverRequestTracker fai
                 _nodeMarksUntil[(node, Circumstance.Unguarded)] = Now + RestartGracePeriod;
             }
 
-            if (!CanReadDcs(node))
-            {
-                _dcsUnreadableAt[node] = Now;
-            }
-
             if (_isPaused || (MayBePaused(node) && !CanReadDcs(node)))
             {
                 _pausedUntil[node] = Now + NoticeDelay;
@@ -168,20 +159,6 @@ internal sealed class GroundTruth(SimCluster cluster, FailoverRequestTracker fai
 
     private bool IsMarked(SimNode node, Circumstance circumstance) =>
         Now < _nodeMarksUntil.GetValueOrDefault((node, circumstance));
-
-    private bool HasSuccessorMissedRevocation(SimNode node)
-    {
-        if (cluster.Plan.Backend != SimBackend.Etcd || !IsMarked(node, Circumstance.LeaseRevoked))
-        {
-            return false;
-        }
-
-        var revokedAt = _nodeMarksUntil[(node, Circumstance.LeaseRevoked)] - LongestLease;
-        return cluster.LeaderNode is { } successor
-            && successor != node
-            && _dcsUnreadableAt.GetValueOrDefault(successor)
-                >= revokedAt - TimeSpan.FromSeconds(cluster.Timing.LoopWait);
-    }
 
     private bool LacksLock(SimNode node) =>
         cluster.Leader != node.Name || node.IsPastLeaseEnd || cluster.Etcd.GetLeaderLeaseId(SimCluster.Prefix) == 0;
@@ -256,11 +233,6 @@ internal sealed class GroundTruth(SimCluster cluster, FailoverRequestTracker fai
         foreach (var node in FindNodesRelyingOnLock(cluster.Leader))
         {
             Mark(node, Circumstance.LockRolledBack);
-        }
-
-        foreach (var node in _unfencedSinceTakeover)
-        {
-            Mark(node, Circumstance.TakeoverRolledBack);
         }
 
         foreach (var branch in _mayBeUnrecorded.Keys)

@@ -121,9 +121,6 @@ internal sealed class SimDirectory
     /// <summary>True if the creation marker records that a server has accepted connections in this directory.</summary>
     public bool HasAcceptedConnections { get; set; }
 
-    /// <summary>True if the volume was unmounted and later mounted again with its old contents.</summary>
-    public bool WasRemounted { get; set; }
-
     /// <summary>
     /// True if the directory was moved while the server was running. The server keeps using its open files.
     /// </summary>
@@ -190,7 +187,7 @@ internal sealed class SimDirectory
     public void Clear()
     {
         WasReplaced |= Branch is not null;
-        WasRemounted = IsMovedAway = IsReverted = false;
+        IsMovedAway = IsReverted = false;
         Content = DirectoryContent.Empty;
         SystemIdentifier = CopyId = "";
         _state = ControlState.StartingUp;

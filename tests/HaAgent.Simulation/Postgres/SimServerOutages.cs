@@ -116,7 +116,6 @@ internal sealed class SimServerOutages(SimPostgresServer server)
             Instance?.Terminate("lost its data directory");
             server.Tool?.Exit("input/output error");
             _unmounted = null;
-            mounted.WasRemounted = true;
             mounted.WasReplaced |= server.Directory.Branch is not null;
             server.ReplaceDirectory(mounted);
         }

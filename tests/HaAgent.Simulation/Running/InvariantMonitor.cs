@@ -84,7 +84,7 @@ internal sealed class InvariantMonitor
         _prePromote = new(cluster);
         _reachability = new(cluster);
         _gate = new(cluster, Truth, Judge, _reachability, _failovers, _elections);
-        _undetectableRollbacks = new(cluster, Truth, _reachability, _synchronous);
+        _undetectableRollbacks = new(cluster, Truth, _synchronous);
         _newerHistory = new(cluster);
         Convergence = new(cluster, Judge);
         Availability = new(cluster, Judge);
@@ -256,7 +256,7 @@ internal sealed class InvariantMonitor
         _client.AboutToWrite += _reachability.Sample;
         _client.AboutToWrite += _gate.Sample;
         _client.AboutToWrite += _undetectableRollbacks.Sample;
-        _cluster.Etcd.RollingBack += _undetectableRollbacks.OnDcsRollingBack;
+        _cluster.Etcd.RollingBack += _ => _undetectableRollbacks.OnDcsRollingBack();
         _cluster.WholeDiskReverted += _undetectableRollbacks.OnWholeDiskReverted;
         _cluster.IterationCompleted += (_, status) => _reachability.OnIterationCompleted(status);
         _cluster.IterationCompleted += CheckWriteGate;
@@ -280,7 +280,6 @@ internal sealed class InvariantMonitor
     {
         if (status.Decision is Decision.StartJob { Job: JobSpec.StartPrimary or JobSpec.Promote } start)
         {
-            _undetectableRollbacks.OnDecidedToBecomePrimary(node);
             _gate.OnDecidedToBecomePrimary(node, status, isPromotion: start.Job is JobSpec.Promote);
         }
     }
