@@ -17,7 +17,8 @@ internal sealed class CheckRestartStep : StepType
         await step.Member.WaitForSettingsAsync(step.Cancellation);
         var outcome = await RestartStep.FindPendingAsync(step);
         await step.Host.CheckStartAsync();
-        var switchesOver = step.Member.IsLeader && RestartBySwitchoverStep.IsWanted(step.Operation.Request, outcome.Pending);
+        var switchesOver =
+            step.Member.IsLeader && RestartBySwitchoverStep.IsWanted(step.Operation.Request, outcome.Pending);
         if (switchesOver && step.Member.Status is { LastCluster: { } cluster } status)
         {
             StepFailedException.Require(

@@ -35,7 +35,11 @@ public class OperationSiteTests
     public void DrainOfTheLeader_IsRefusedWithoutALocalStandby(string leader, bool isRefused)
     {
         var status = StartCluster(leader, "on").Cluster.LeaderNode!.Agent!.StatusCache.Latest!;
-        var drain = OperationTransitions.Start(status.Cluster!, new(OperationKind.Drain, leader), DateTimeOffset.UnixEpoch);
+        var drain = OperationTransitions.Start(
+            status.Cluster!,
+            new(OperationKind.Drain, leader),
+            DateTimeOffset.UnixEpoch
+        );
 
         var refusal = OperationPlan.For(status.Cluster!, drain).FindRefusal(status.Settings);
 

@@ -27,7 +27,17 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantJudge judge)
 
     private SimNode? _lastPrimary;
 
-    public void OnBecameWritable(SimNode node) => _lastPrimary = node;
+    /// <summary>A node that has lost the lock before its promotion completed may let the others take over.</summary>
+    private readonly Dictionary<SimNode, TimeSpan> _mayAbstainUntil = [];
+    private readonly HashSet<SimNode> _promoting = [];
+
+    public void OnPromoteIssued(SimNode node) => _promoting.Add(node);
+
+    public void OnBecameWritable(SimNode node)
+    {
+        _lastPrimary = node;
+        _promoting.Remove(node);
+    }
 
     /// <summary>Called before each round of client writes.</summary>
     public void Sample()
@@ -48,6 +58,12 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantJudge judge)
     /// <summary>Called when the leader key is deleted or expires.</summary>
     public void OnLockLost(SimNode? leader)
     {
+        if (leader is not null && _promoting.Remove(leader))
+        {
+            _mayAbstainUntil[leader] =
+                cluster.World.Time.Now + TimeSpan.FromSeconds(cluster.LongestTtl) + StabilityWindow;
+        }
+
         var last = leader is null ? null : GetPosition(leader);
         _lastPrimaryPosition = leader is null || leader == _lastPrimary ? last : _lastPrimaryPosition;
         // If the leader never accepted writes and has no WAL of its own, use the last primary's position instead.
@@ -126,11 +142,12 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantJudge judge)
 
     /// <summary>
     /// Returns false if the node must not win regardless of its WAL position. That applies if the node is drained,
-    /// if its data was reverted, or if <c>/sync</c> has quorum 0 and does not name the node.
+    /// if its promotion has just failed, if its data was reverted, or if <c>/sync</c> has quorum 0 and omits it.
     /// </summary>
     public bool IsEligible(SimNode node)
     {
-        if (cluster.Operations.State.IsDrained(new(node.Name)) || node.Server.Directory.IsReverted)
+        var mayAbstain = cluster.World.Time.Now < _mayAbstainUntil.GetValueOrDefault(node);
+        if (mayAbstain || cluster.Operations.State.IsDrained(new(node.Name)) || node.Server.Directory.IsReverted)
         {
             return false;
         }

@@ -40,13 +40,7 @@ internal static class Excuses
     [
         new(EarlyTakeover, TwoPrimaries, 600, [SecondWriter, LockOverlap, PrimaryWithoutLock], IsDeposed),
         new("host thawed", TwoPrimaries, 65, UnfencedPrimary, Has(Circumstance.JustThawed)),
-        new(
-            "agent and guard down",
-            TwoPrimaries,
-            90,
-            [.. UnfencedPrimary, DisarmedGuard],
-            Has(Circumstance.Unguarded)
-        ),
+        new("agent and guard down", TwoPrimaries, 90, [.. UnfencedPrimary, DisarmedGuard], Has(Circumstance.Unguarded)),
         new("pause", TwoPrimaries, 60, [.. UnfencedPrimary, PrimaryStopped], Has(Circumstance.PausedWithoutLock)),
         new(
             "key edited during a promotion",

@@ -3,7 +3,11 @@ using HaAgent.Simulation.Cluster;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>Checks that in failsafe mode a DCS outage does not stop a primary that can reach all members.</summary>
-internal sealed class FailsafeAvailabilityChecker(SimCluster cluster, InvariantJudge judge, AvailabilityChecker availability)
+internal sealed class FailsafeAvailabilityChecker(
+    SimCluster cluster,
+    InvariantJudge judge,
+    AvailabilityChecker availability
+)
 {
     private readonly Dictionary<SimNode, TimeSpan> _lastDisturbedAt = [];
     private string? _leader;
@@ -35,7 +39,8 @@ internal sealed class FailsafeAvailabilityChecker(SimCluster cluster, InvariantJ
             && cluster.World.Time.Now - cluster.LastRequestAt > TimeSpan.FromSeconds(cluster.LongestTtl)
         )
         {
-            var message = $"{node} was stopped ({description}) although every member could have given a failsafe promise";
+            var message =
+                $"{node} was stopped ({description}) although every member could have given a failsafe promise";
             judge.Report(new("availability", Symptom.PrimaryStopped, node, message));
         }
     }

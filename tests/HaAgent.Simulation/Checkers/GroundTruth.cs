@@ -51,8 +51,7 @@ internal sealed class GroundTruth(SimCluster cluster, FailoverRequestTracker fai
     private TimeSpan LongestLease => TimeSpan.FromSeconds(cluster.LongestTtl);
 
     /// <summary>An agent reads the DCS once per <c>loop_wait</c>, and needs one more request for the lock.</summary>
-    private TimeSpan NoticeDelay =>
-        TimeSpan.FromSeconds(cluster.Timing.LoopWait + (2 * cluster.Timing.RetryTimeout));
+    private TimeSpan NoticeDelay => TimeSpan.FromSeconds(cluster.Timing.LoopWait + (2 * cluster.Timing.RetryTimeout));
 
     /// <summary>Subscribes to the cluster's events. It must be called before any checker subscribes.</summary>
     public void Start()

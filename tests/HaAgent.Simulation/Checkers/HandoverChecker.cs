@@ -24,13 +24,12 @@ internal sealed class HandoverChecker(SimCluster cluster, InvariantJudge judge)
     {
         // The agent's reason can only add a check, for the handovers after a crash and at a shutdown.
         var mustBeLossless =
-            IsPlannedSwitchover(node) || node.LastReason is ReasonId.HandoverConfirmed or ReasonId.CrashHandoverConfirmed;
+            IsPlannedSwitchover(node)
+            || node.LastReason is ReasonId.HandoverConfirmed or ReasonId.CrashHandoverConfirmed;
 
         // Ignore a commit that is no longer in this server's history: it belongs to an earlier handover.
         _pendingHandover =
-            mustBeLossless
-            && _lastAck.TryGetValue(node.Server, out var last)
-            && node.Server.Contains(last)
+            mustBeLossless && _lastAck.TryGetValue(node.Server, out var last) && node.Server.Contains(last)
                 ? (node, last, cluster.World.Time.Now)
                 : null;
     }

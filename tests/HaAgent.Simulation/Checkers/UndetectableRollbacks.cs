@@ -8,11 +8,7 @@ namespace HaAgent.Simulation.Checkers;
 /// Records in <see cref="GroundTruth"/> which commits the revert of a disk has removed in a way that no agent can
 /// detect.
 /// </summary>
-internal sealed class UndetectableRollbacks(
-    SimCluster cluster,
-    GroundTruth truth,
-    SynchronousModeChecker commits
-)
+internal sealed class UndetectableRollbacks(SimCluster cluster, GroundTruth truth, SynchronousModeChecker commits)
 {
     /// <summary>
     /// For each node whose whole disk was reverted: its data directory before the revert. The entry is removed when the

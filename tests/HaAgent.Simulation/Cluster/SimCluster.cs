@@ -259,7 +259,10 @@ internal sealed class SimCluster
         if (change is { Path: Prefix + "config", After: { } key })
         {
             var config = JsonNode.Parse(key.Value.Span)!;
-            Synchronous = ((string?)config["synchronous_mode"] ?? "off", (bool?)config["synchronous_mode_strict"] ?? false);
+            Synchronous = (
+                (string?)config["synchronous_mode"] ?? "off",
+                (bool?)config["synchronous_mode_strict"] ?? false
+            );
         }
     }
 

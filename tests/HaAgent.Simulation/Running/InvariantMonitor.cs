@@ -247,6 +247,7 @@ internal sealed class InvariantMonitor
 
         _promotedAt[node] = _cluster.World.Time.Now;
         _promotions.OnPromoteIssued(node);
+        _elections.OnPromoteIssued(node);
         _prePromote.OnPromoteIssued(node);
         _guardProtocol.OnPromoteIssued(node);
     }

@@ -54,7 +54,11 @@ internal sealed class OperationPhase(FaultContext context, Action<FaultKind> inj
         if (request.Kind == OperationKind.Rollout && !CanSwitchOver())
         {
             Write(cluster => Start(cluster, request));
-            yield return new(IsRefused, TimeSpan.FromSeconds(30), "the checks refuse a rollout that cannot switch over");
+            yield return new(
+                IsRefused,
+                TimeSpan.FromSeconds(30),
+                "the checks refuse a rollout that cannot switch over"
+            );
             yield return PhaseWait.For(TimeSpan.FromSeconds(2));
             request = request with { KeepLeader = true };
         }
