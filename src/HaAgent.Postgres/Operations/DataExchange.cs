@@ -72,27 +72,21 @@ internal sealed class DataExchange(ServerContext context, long generation)
     public string ArchiveName => $"pgsql_tmp.haagent-{generation}.tar";
 
     /// <summary>Whether the old data of a restore is here. Only the operator may delete it.</summary>
-    public bool KeepsOld => File.Exists(KeepMarker) && HasOld;
+    public bool KeepsOld => ReadState().MustKeepOld && HasOld;
 
     /// <summary>Whether the complete new data is in <see cref="New"/>, or has moved to the data directory.</summary>
     public bool HasNewData => IsInstalled ? HasData(Live) : IsUnusedNewData(New);
 
-    /// <summary>
-    /// Whether the new data has been in the data directory, and may have changed the files it shares.
-    /// </summary>
-    private bool IsInstalled => File.Exists(MovedMarker) && File.Exists(ReadyMarker) && !HasData(New);
+    private bool IsInstalled => ReadState().Phase == ExchangePhase.NewInstalled;
 
-    /// <summary>Whether any of the old data is outside the data directory. It may have been damaged before.</summary>
-    private bool HasOld => File.Exists(MovedMarker) || HasData(Old) || ListServerEntries(Old).Any();
+    private bool HasOld => ReadState().Phase != ExchangePhase.OldInPlace;
 
     private string Live => context.DataDirectory;
 
     private string KeepMarker => Path.Join(Root, "keep");
 
-    /// <summary>Holds the hash of the complete new data's control file, which each start of a server changes.</summary>
     private string ReadyMarker => Path.Join(Root, "ready");
 
-    /// <summary>Exists while all old data is outside the data directory.</summary>
     private string MovedMarker => Path.Join(Root, "moved");
 
     /// <summary>Lists the work directories for the WAL and the tablespaces.</summary>
@@ -147,7 +141,7 @@ internal sealed class DataExchange(ServerContext context, long generation)
     {
         Require(HasData(New), $"the new data in {New} is missing");
         Require(!HasOld || !HasData(Live), $"{Live} has received other data in the meantime");
-        if (File.Exists(MovedMarker))
+        if (ReadState().IsOldMovedOut)
         {
             return;
         }
@@ -161,7 +155,7 @@ internal sealed class DataExchange(ServerContext context, long generation)
 
         MoveFromDataDirectory(Old);
         Files.Move(ListEntries(wal), Path.Join(Old, Wal));
-        var tablespaces = File.Exists(KeepMarker) ? FindTablespaces(Old) : [];
+        var tablespaces = ReadState().MustKeepOld ? FindTablespaces(Old) : [];
         foreach (var tablespace in tablespaces.Where(linked => FindLocation(linked.Link) is null))
         {
             var target = CreateDirectoryFor(tablespace.Target, "old");
@@ -204,7 +198,7 @@ internal sealed class DataExchange(ServerContext context, long generation)
         }
 
         await RemoveServersAsync();
-        if (File.Exists(MovedMarker))
+        if (ReadState().IsOldMovedOut)
         {
             RemoveNewFromDataDirectory();
         }
@@ -281,6 +275,23 @@ internal sealed class DataExchange(ServerContext context, long generation)
 
     public static bool HasData(string directory) => Directory.Exists(Path.Join(directory, Global));
 
+    /// <summary>No other method reads the marker files.</summary>
+    private ExchangeState ReadState()
+    {
+        var hash = File.Exists(ReadyMarker) ? File.ReadAllText(ReadyMarker) : null;
+        var phase = ExchangePhase.OldInPlace;
+        if (File.Exists(MovedMarker))
+        {
+            phase = hash is not null && !HasData(New) ? ExchangePhase.NewInstalled : ExchangePhase.OldMovedOut;
+        }
+        else if (HasData(Old) || ListServerEntries(Old).Any())
+        {
+            phase = ExchangePhase.OldPartlyMoved;
+        }
+
+        return new(phase, MustKeepOld: File.Exists(KeepMarker), hash);
+    }
+
     /// <summary>Returns false if the data directory holds an unrelated cluster, as after a new bootstrap.</summary>
     private bool IsSameCluster(LastingState state) =>
         ReadSystemIdentifier(Live) is { } live
@@ -300,7 +311,7 @@ internal sealed class DataExchange(ServerContext context, long generation)
             : null;
 
     private bool IsUnusedNewData(string directory) =>
-        File.Exists(ReadyMarker) && File.ReadAllText(ReadyMarker) == HashControlFile(directory);
+        ReadState().NewDataHash is { } hash && hash == HashControlFile(directory);
 
     private async Task DeleteAllAsync()
     {
@@ -387,7 +398,7 @@ internal sealed class DataExchange(ServerContext context, long generation)
     private void RestoreLostConfiguration()
     {
         var autoConf = PostgresConfFile.GetAutoConfPath(Live);
-        if (File.Exists(autoConf) || !File.Exists(KeepMarker))
+        if (File.Exists(autoConf) || !ReadState().MustKeepOld)
         {
             return;
         }
@@ -489,7 +500,7 @@ internal sealed class DataExchange(ServerContext context, long generation)
     {
         // The agent never starts a server on the old data of a restore, so such a server is the operator's.
         var old = new PrivateServer(context, Old);
-        Require(!File.Exists(KeepMarker) || old.PidFile is null, $"a server is running in {Old}; stop it first");
+        Require(!ReadState().MustKeepOld || old.PidFile is null, $"a server is running in {Old}; stop it first");
         return Task.WhenAll(old.RemoveAsync(), new PrivateServer(context, New).RemoveAsync());
     }
 }
