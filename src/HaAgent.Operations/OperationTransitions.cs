@@ -6,6 +6,11 @@ using HaAgent.Operations.Steps;
 namespace HaAgent.Operations;
 
 /// <summary>The changes of an operation's state. The functions are pure.</summary>
+/// <remarks>
+/// The plan chooses a step, <see cref="BeginStep"/> records it, and <see cref="FinishStep"/> records its outcome. To
+/// start a rollback, a transition sets <see cref="ClusterOperation.Failure"/> and leaves the operation running. See the
+/// table of phases in docs/develop/architecture.md.
+/// </remarks>
 public static class OperationTransitions
 {
     /// <summary>Also resumes an operation: the checks are repeated, and find less to do.</summary>
@@ -48,6 +53,7 @@ public static class OperationTransitions
     /// <summary>Resumes an operation that <see cref="ClusterOperation.CanContinue"/>.</summary>
     public static ClusterOperation Continue(ClusterOperation operation)
     {
+        // Resuming completes a step that waits for the operator. A step that has failed is planned again.
         operation = FinishStep(operation, operation.State == OperationState.Waiting ? new() : null);
         return operation with
         {
@@ -80,6 +86,7 @@ public static class OperationTransitions
         };
     }
 
+    /// <summary>Ends the current step: records it, schedules another attempt, or applies its failure.</summary>
     /// <param name="outcome">Null if the step no longer applies, as after a leader change.</param>
     public static ClusterOperation FinishStep(ClusterOperation operation, StepOutcome? outcome)
     {
@@ -97,14 +104,12 @@ public static class OperationTransitions
 
         // The final check is expected to fail after another step has, so do not keep the operator waiting for it.
         var isExpected = StepType.Of(step).ChecksOtherSteps && operation.DeferredError is not null;
-        return StepType.Of(step).IsRetried && !isExpected && operation.Attempts + 1 < StepType.MaxAttempts
-            ? operation with
-            {
-                Current = null,
-                Attempts = operation.Attempts + 1,
-                AttemptError = outcome.Error,
-            }
-            : Fail(operation, step, outcome);
+        if (StepType.Of(step).IsRetried && !isExpected && operation.Attempts + 1 < StepType.MaxAttempts)
+        {
+            return operation with { Current = null, Attempts = operation.Attempts + 1, AttemptError = outcome.Error };
+        }
+
+        return Fail(operation, step, outcome);
     }
 
     /// <summary>Begins the next step, or ends the operation if none is left.</summary>
@@ -121,16 +126,15 @@ public static class OperationTransitions
             return operation with { State = OperationState.RolledBack };
         }
 
-        return operation.DeferredError is { } error
-            ? operation with
-            {
-                State = OperationState.Failed,
-                Failure = new(error),
-            }
-            : operation with
-            {
-                State = OperationState.Succeeded,
-            };
+        if (operation.DeferredError is { } error)
+        {
+            return operation with { State = OperationState.Failed, Failure = new(error) };
+        }
+
+        return operation with
+        {
+            State = OperationState.Succeeded,
+        };
     }
 
     /// <summary>Ends the wait for an obstacle, such as a member that is down.</summary>
@@ -141,16 +145,17 @@ public static class OperationTransitions
             return Record(operation, next, new(obstacle));
         }
 
-        return operation is { IsCutover: true, IsCommitted: false } && !MustKeepCopy(operation)
-            ? operation with
-            {
-                Failure = operation.Failure ?? new(obstacle),
-            }
-            : operation with
-            {
-                State = OperationState.Failed,
-                Failure = new(obstacle),
-            };
+        var rollsBack = operation is { IsCutover: true, IsCommitted: false } && !MustKeepCopy(operation);
+        if (rollsBack)
+        {
+            return operation with { Failure = operation.Failure ?? new(obstacle) };
+        }
+
+        return operation with
+        {
+            State = OperationState.Failed,
+            Failure = new(obstacle),
+        };
     }
 
     /// <summary>Returns the record with the new state of a backup or a restore test, and with its result.</summary>
@@ -178,8 +183,7 @@ public static class OperationTransitions
     }
 
     /// <summary>The recovery may have taken hours, and the cluster can still serve, so the operator decides.</summary>
-    private static bool MustKeepCopy(ClusterOperation operation) =>
-        operation.HasFinished(StepAction.Recover) && !operation.HasFinished(StepAction.StopCluster);
+    private static bool MustKeepCopy(ClusterOperation operation) => operation.Phase == CutoverPhase.Recovered;
 
     private static bool CanRollBack(ClusterState cluster, ClusterOperation operation)
     {
@@ -190,14 +194,10 @@ public static class OperationTransitions
 
         // While the new data has a running primary or a second copy, giving it up would lose commits without need.
         var hasNewReplica = operation.Finished.Any(finished =>
-            finished
-                is {
-                    Step.Action: StepAction.LinkReplica or StepAction.Rebuild,
-                    Outcome: { Warning: null, Error: null }
-                }
+            finished.Step.Action is StepAction.LinkReplica or StepAction.Rebuild && finished.Outcome.IsComplete
         );
         var hasRollbackFailed =
-            operation is { IsAborted: true, State: OperationState.Failed } or { Failure.Warning: not null };
+            operation is { IsAborted: true, State: OperationState.Failed } or { RollbackObstacle: not null };
         return cluster.LeaderMember is not { IsRunning: true } && !hasNewReplica && !hasRollbackFailed;
     }
 
@@ -229,6 +229,7 @@ public static class OperationTransitions
             case FailureEffect.Defer:
                 return Record(operation, step, outcome with { Error = error });
             case FailureEffect.Repeat when operation.Failure is { } cause:
+                // The warning becomes the RollbackObstacle. One counted attempt makes the runner back off.
                 return operation with { Current = null, Attempts = 1, Failure = cause with { Warning = error } };
             default:
                 return operation with { State = OperationState.Failed, Failure = outcome };

@@ -116,7 +116,7 @@ internal static class Generations
         var isLeftToOperation =
             GetLastCluster(view)?.Operations.Last is { IsCutover: true } last
             && last.Generation == generation.Number
-            && (last.IsRunning || !last.HasFinished(StepAction.StartPrimary));
+            && (last.IsRunning || last.Phase < CutoverPhase.Serving);
         return view.Postgres.Directory is DataDirectory.Empty
             && view.IsStoppedAndIdle()
             && (!isLeftToOperation || view.State.Procedure is { ReplacesData: true });

@@ -96,7 +96,7 @@ internal sealed class OperationClient(CtlContext context)
         }
 
         var deadline = context.Clock.GetUtcNow() + StartTimeout;
-        var mustRestart = ended.HasFinished(StepAction.StopCluster) && ended.Healthy is [_, ..];
+        var mustRestart = ended.Phase >= CutoverPhase.Stopped && ended.Healthy is [_, ..];
         while (
             mustRestart && (await TryReadAsync())?.LeaderMember is not { IsRunning: true, Role: PostgresRole.Primary }
         )

@@ -43,11 +43,20 @@ public sealed record OperationRecords(LastingState State, RunbookRecord Runbook,
     }
 
     /// <summary>Whether an upgrade still expects its first replica to stream without a base backup.</summary>
-    public bool AwaitsLinkedReplica() =>
-        Last is { Request.Kind: OperationKind.Upgrade, IsRunning: true, IsCommitted: true }
-        && !Last.HasFinished(StepAction.FinishUpgrade)
-        && !Last.HasFinished(StepAction.Rebuild)
-        && Last.GetOutcome(StepAction.LinkReplica)?.Warning is null;
+    public bool AwaitsLinkedReplica()
+    {
+        if (Last is not { Request.Kind: OperationKind.Upgrade, IsRunning: true, IsCommitted: true } upgrade)
+        {
+            return false;
+        }
+
+        var isPastFirstReplica = upgrade.Finished.Any(finished =>
+            finished.Step.Action is StepAction.FinishUpgrade or StepAction.Rebuild
+        );
+        var lastLink = Array.FindLast(upgrade.Finished, finished => finished.Step.Action == StepAction.LinkReplica);
+        return !isPastFirstReplica
+            && (lastLink is null || upgrade.GetLinkResult(lastLink.Step.Member) == LinkResult.Linked);
+    }
 
     public bool IsRestartingReplica(NodeName member) =>
         Last is { IsRunning: true, Current: { Action: StepAction.RestartReplica } step } && step.Member == member.Value;

@@ -59,6 +59,10 @@ public sealed record ClusterOperation(
     [JsonIgnore]
     public bool IsRollingBack => IsRunning && Failure is not null;
 
+    /// <summary>Why the last attempt to roll back has failed, or null. The agents keep trying.</summary>
+    [JsonIgnore]
+    public string? RollbackObstacle => Failure?.Warning;
+
     /// <summary>Whether the operation keeps others from starting.</summary>
     [JsonIgnore]
     public bool IsOpen => State is OperationState.Running or OperationState.Waiting;
@@ -73,9 +77,15 @@ public sealed record ClusterOperation(
     [JsonIgnore]
     public bool IsCutover => Request.Kind is OperationKind.Restore or OperationKind.Upgrade;
 
-    /// <summary>Whether the generation of this operation is in force.</summary>
+    /// <summary>The furthest phase that the operation has reached. A rollback does not lower it.</summary>
+    /// <remarks>It is derived and not stored, so it cannot contradict <see cref="Finished"/>.</remarks>
     [JsonIgnore]
-    public bool IsCommitted => HasFinished(StepAction.Commit) && !HasFinished(StepAction.RestoreKeys);
+    public CutoverPhase Phase =>
+        Finished.Select(finished => GetPhaseAfter(finished.Step.Action)).DefaultIfEmpty(CutoverPhase.Preparing).Max();
+
+    /// <summary>Whether the generation of this operation is in force: no rollback has undone its commit.</summary>
+    [JsonIgnore]
+    public bool IsCommitted => Phase >= CutoverPhase.Committed && !HasFinished(StepAction.RestoreKeys);
 
     /// <summary>The error of the first step that has failed without stopping the later steps, or null.</summary>
     [JsonIgnore]
@@ -97,6 +107,7 @@ public sealed record ClusterOperation(
     public StepOutcome? GetOutcome(StepAction action) =>
         Array.FindLast(Finished, finished => finished.Step.Action == action)?.Outcome;
 
+    /// <summary>Returns whether a step of this kind has ended. For the progress, use <see cref="Phase"/>.</summary>
     public bool HasFinished(StepAction action) => Finished.Any(finished => finished.Step.Action == action);
 
     /// <summary>Returns the outcome of the step, or null if it has not finished.</summary>
@@ -107,6 +118,15 @@ public sealed record ClusterOperation(
     public StepOutcome? GetOutcome(string member) =>
         Array.FindLast(Finished, finished => finished.Step.Member == member)?.Outcome;
 
+    /// <summary>Returns whether an upgrade has given the member the new data without a base backup.</summary>
+    public LinkResult GetLinkResult(string member) =>
+        GetOutcome(new OperationStep(StepAction.LinkReplica, member)) switch
+        {
+            null => LinkResult.NotTried,
+            { IsComplete: true } => LinkResult.Linked,
+            _ => LinkResult.MustBeCopied,
+        };
+
     /// <summary>Returns the slot of the member that is being forgotten now, or an empty string.</summary>
     public string GetSlotToRelease() =>
         IsRunning && Current?.Action == StepAction.ReleaseSlot ? new NodeName(Request.Member ?? "").ToSlotName() : "";
@@ -116,7 +136,7 @@ public sealed record ClusterOperation(
         PrintableText.Escape(
             State switch
             {
-                OperationState.Running when Failure?.Warning is { } obstacle =>
+                OperationState.Running when RollbackObstacle is { } obstacle =>
                     $"all servers stay stopped until the {Request} can be rolled back: {obstacle}",
                 OperationState.Running when Failure is not null =>
                     $"the {Request} is being rolled back: {Failure.Error}",
@@ -129,13 +149,24 @@ public sealed record ClusterOperation(
                 OperationState.Aborted when IsCommitted =>
                     $"the {Request} was aborted after its cutover, so the cluster keeps the new data",
                 OperationState.Aborted => $"the {Request} was aborted",
-                _ when IsCommitted && !HasFinished(StepAction.StartPrimary) =>
+                _ when IsCommitted && Phase < CutoverPhase.Serving =>
                     $"the {Request} has stopped the cluster, but has not started the new primary: {Failure?.Error}",
                 _ when IsCommitted => $"the {Request} has replaced the data, but is incomplete: {Failure?.Error}",
                 _ when Current is null => $"the {Request} has failed: {Failure?.Error}",
                 _ => $"the {Request} has failed on {Current.Member}: {Failure?.Error}",
             }
         );
+
+    private static CutoverPhase GetPhaseAfter(StepAction action) =>
+        action switch
+        {
+            StepAction.Recover => CutoverPhase.Recovered,
+            StepAction.StopCluster => CutoverPhase.Stopped,
+            StepAction.EndRecovery or StepAction.RunPgUpgrade => CutoverPhase.Converted,
+            StepAction.Commit => CutoverPhase.Committed,
+            StepAction.StartPrimary => CutoverPhase.Serving,
+            _ => CutoverPhase.Preparing,
+        };
 }
 
 /// <summary>The body of <c>POST /operation</c>.</summary>

@@ -68,6 +68,10 @@ public sealed record StepOutcome(
     /// <summary>What the step has left undone without failing, without secrets.</summary>
     public string? Warning { get; init; }
 
+    /// <summary>Whether the step has succeeded, and has left nothing undone.</summary>
+    [JsonIgnore]
+    public bool IsComplete => Error is null && Warning is null;
+
     /// <summary>Whether a check has found a backup tool.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool CanBackUp { get; init; }

@@ -17,7 +17,7 @@ internal abstract class CutoverPlan(ClusterState cluster, ClusterOperation opera
             { IsCommitted: true } when Cluster.IsUnlocked => TimeSpan.MaxValue,
 
             // All servers are stopped, and the old data is intact.
-            { IsCommitted: false } when Operation.HasFinished(StepAction.StopCluster) => TimeSpan.Zero,
+            { IsCommitted: false, Phase: >= CutoverPhase.Stopped } => TimeSpan.Zero,
             _ => base.ObstacleTimeout,
         };
 
@@ -25,14 +25,14 @@ internal abstract class CutoverPlan(ClusterState cluster, ClusterOperation opera
     {
         get
         {
-            var hasStopped = Operation.HasFinished(StepAction.StopCluster);
+            var hasStopped = Operation.Phase >= CutoverPhase.Stopped;
             var hasBegun = hasStopped || Operation.Current?.Action == StepAction.StopCluster;
 
             // After the commit, the generation itself holds the members that still have the old data.
             var isOver = Operation.IsCommitted && !Operation.IsRollingBack;
 
             // The rollback of a commit must also hold the member that has joined the new generation.
-            var number = Operation.Generation + (Operation.HasFinished(StepAction.Commit) ? 1 : 0);
+            var number = Operation.Generation + (Operation.Phase >= CutoverPhase.Committed ? 1 : 0);
             return hasBegun && !isOver ? new(number, NewPrimary, StopsServers: hasStopped) : null;
         }
     }
@@ -52,17 +52,18 @@ internal abstract class CutoverPlan(ClusterState cluster, ClusterOperation opera
     /// The member for the work that follows the cutover. A failover may have replaced the new primary.
     /// </summary>
     protected string FinalLeader =>
-        Operation.HasFinished(StepAction.StartPrimary) && !Cluster.IsUnlocked ? Leader : NewPrimary;
+        Operation.Phase == CutoverPhase.Serving && !Cluster.IsUnlocked ? Leader : NewPrimary;
 
-    public sealed override IEnumerable<OperationStep> GetSteps() =>
-        (Operation.Failure is null ? GetAllSteps().Concat(GetFinalSteps()) : GetRollbackSteps()).Where(step =>
-            !IsFinished(step)
-        );
+    public sealed override IEnumerable<OperationStep> GetSteps()
+    {
+        var steps = Operation.Failure is null ? GetAllSteps().Concat(GetFinalSteps()) : GetRollbackSteps();
+        return steps.Where(step => !IsFinished(step));
+    }
 
     protected override string? FindOwnObstacle()
     {
         // Once the servers have stopped, only completing or undoing the cutover makes the cluster available again.
-        if (Operation.Failure is not null || Operation.HasFinished(StepAction.StopCluster))
+        if (Operation.Failure is not null || Operation.Phase >= CutoverPhase.Stopped)
         {
             return null;
         }
@@ -114,14 +115,23 @@ internal abstract class CutoverPlan(ClusterState cluster, ClusterOperation opera
         }
 
         // The commit may have been interrupted after some of its writes.
-        if (Operation.HasFinished(StepAction.RunPgUpgrade) || Operation.HasFinished(StepAction.EndRecovery))
+        if (Operation.Phase >= CutoverPhase.Converted)
         {
-            // The step needs a member with the old data, and the replicas are rebuilt in the order of Followers.
-            var withData = Followers.Where(name => Cluster.FindMember(new(name))?.Role != PostgresRole.Uninitialized);
-            var other = withData.LastOrDefault() ?? Followers.LastOrDefault(NewPrimary);
-            var hasReverted = IsUp(NewPrimary) && Operation.GetOutcome(StepAction.Revert)?.Warning is null;
-            yield return new(StepAction.RestoreKeys, hasReverted ? NewPrimary : other);
+            yield return new(StepAction.RestoreKeys, ChooseMemberWithOldData());
         }
+    }
+
+    private string ChooseMemberWithOldData()
+    {
+        var hasRevertFailed = Operation.GetOutcome(StepAction.Revert) is { IsComplete: false };
+        if (IsUp(NewPrimary) && !hasRevertFailed)
+        {
+            return NewPrimary;
+        }
+
+        // The replicas are rebuilt in the order of Followers, so the last one keeps its old data longest.
+        var withData = Followers.Where(name => Cluster.FindMember(new(name))?.Role != PostgresRole.Uninitialized);
+        return withData.LastOrDefault() ?? Followers.LastOrDefault(NewPrimary);
     }
 
     private bool IsFinished(OperationStep step) =>

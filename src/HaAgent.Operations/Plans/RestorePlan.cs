@@ -62,7 +62,7 @@ internal sealed class RestorePlan(ClusterState cluster, ClusterOperation operati
     protected override IEnumerable<OperationStep> GetAllSteps()
     {
         yield return new(StepAction.CheckTarget, NewPrimary);
-        if (Cluster.LeaderMember is { IsRunning: true } && !Operation.HasFinished(StepAction.Recover))
+        if (Cluster.LeaderMember is { IsRunning: true } && Operation.Phase == CutoverPhase.Preparing)
         {
             yield return new(StepAction.TryArchiveWal, Leader);
         }

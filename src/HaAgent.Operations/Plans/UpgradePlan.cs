@@ -32,14 +32,16 @@ internal sealed class UpgradePlan(ClusterState cluster, ClusterOperation operati
 
     protected override IEnumerable<OperationStep> GetAllSteps()
     {
-        var isPrepared = Operation.HasFinished(StepAction.StopCluster);
+        var isPrepared = Operation.Phase >= CutoverPhase.Stopped;
         var preparations =
             from action in new[] { StepAction.CheckUpgrade, StepAction.PrepareUpgrade }
             from member in isPrepared ? [] : AllMembers
             select new OperationStep(action, member);
+
+        // A replica whose upgrade has begun is completed before the next one loses its old data.
         var replicas = (
             from member in Followers
-            orderby Operation.GetOutcome(new OperationStep(StepAction.LinkReplica, member)) is null
+            orderby Operation.GetLinkResult(member) == LinkResult.NotTried
             from action in new[] { StepAction.LinkReplica, StepAction.Rebuild }
             select new OperationStep(action, member)
         ).ToList();

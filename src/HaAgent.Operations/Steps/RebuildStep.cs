@@ -36,8 +36,8 @@ internal sealed class RebuildStep : AfterCutoverStep
 
     private static async Task<bool> HasNewDataAsync(StepContext step)
     {
-        var link = new OperationStep(StepAction.LinkReplica, step.Member.Status.Name.Value);
-        var isKnownToWork = step.Member.IsLeader || step.Operation.GetOutcome(link) is { Warning: null };
+        var link = step.Operation.GetLinkResult(step.Member.Status.Name.Value);
+        var isKnownToWork = step.Member.IsLeader || link == LinkResult.Linked;
         return step.HasJoined
             && (isKnownToWork || await step.Member.ProbeAsync(step.Cancellation) is { IsStreaming: true });
     }

@@ -125,8 +125,7 @@ internal static class NodeProblem
         }
 
         // The files cannot be archived while a cutover keeps all servers stopped.
-        var awaitsPrimary =
-            view.IsCuttingOver() && view.Cluster?.Operations.Last?.HasFinished(StepAction.StartPrimary) != true;
+        var awaitsPrimary = view.IsCuttingOver() && view.Cluster?.Operations.Last?.Phase != CutoverPhase.Serving;
         if (view.Postgres.UnarchivedWalFiles is > 0 and var count && !awaitsPrimary)
         {
             yield return ArchiveIncomplete.Critical(
