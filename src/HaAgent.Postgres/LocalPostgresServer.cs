@@ -94,7 +94,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
             new CustomBootstrap(context, _directoryManager, planner, _catalogs, ProtectSourceArchiveAsync)
         );
         _backlog = new ArchiveBacklog(context);
-        _archiver = new BacklogArchiver(context, _backlog);
+        _archiver = new BacklogArchiver(context, _backlog, new(context, _backlog, FindArchiveReadCommand));
         _replicaCreator = new ReplicaCreator(context, _directoryManager, _backlog);
         _divergenceInspector = new DivergenceInspector(context);
         _divergedWalSaver = new DivergedWalSaver(context);
@@ -493,6 +493,18 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
         _replayConflicts.Dispose();
         await _monitor.DisposeAsync().ConfigureAwait(false);
         _context.Dispose();
+    }
+
+    /// <summary>pgBackRest can read its archive even if no <c>restore_command</c> is configured.</summary>
+    private string? FindArchiveReadCommand()
+    {
+        if (_context.FindRestoreCommand() is { Length: > 0 } configured)
+        {
+            return configured;
+        }
+
+        var tool = GetBackupTool(settings: []);
+        return tool.UsesPgBackRest ? tool.GetWalCommand(_context.DataDirectory) : null;
     }
 
     /// <summary>

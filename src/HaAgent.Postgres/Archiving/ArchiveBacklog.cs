@@ -60,6 +60,25 @@ internal sealed class ArchiveBacklog(ServerContext context)
         }
     }
 
+    /// <summary>Adds a history file, unless the backlog or the server's archiver has one of that name.</summary>
+    public void Add(string name, string content)
+    {
+        lock (_gate)
+        {
+            if (Kept.IsReady(name) || Refresh().Contains(name))
+            {
+                return;
+            }
+
+            // The name of a temporary file must not begin with a timeline ID.
+            var temporary = Kept.GetPath("added");
+            Kept.Create();
+            AtomicFile.WriteData(temporary, content, context.DataDirectory);
+            File.Move(temporary, Kept.GetPath(name));
+            Kept.Approve(name);
+        }
+    }
+
     /// <summary>Records the leader's history, so that archiving need not wait until the server has rejoined.</summary>
     public void RecordLeaderHistory(DivergenceFacts facts)
     {
@@ -72,6 +91,11 @@ internal sealed class ArchiveBacklog(ServerContext context)
     /// <summary>Returns whether a file belongs in the archive, or null if that is not known yet.</summary>
     public bool? Survives(string name)
     {
+        if (TimelinePlaceholders.IsPlaceholder(FindPath(name)))
+        {
+            return Kept.IsApproved(name);
+        }
+
         var size = new FileInfo(FindPath(name)).Length;
         if (context.Readings.Latest is { IsRunning: true, Sql: SqlReading.Answered server })
         {

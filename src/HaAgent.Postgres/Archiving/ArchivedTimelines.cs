@@ -75,6 +75,7 @@ internal sealed class ArchivedTimelines(ServerContext context)
 
             var isOwn =
                 TimelineHistory.Parse(content) is [.., var origin]
+                && !TimelinePlaceholders.IsPlaceholderText(content)
                 && (followsAll || timeline == local || own.Contains(timeline, origin));
             if (isOwn && !isPresent)
             {
@@ -172,22 +173,14 @@ internal sealed class ArchivedTimelines(ServerContext context)
             return null;
         }
 
-        var (name, target) = (TimelineHistory.GetFileName(timeline), $"pg_wal/haagent-{Guid.NewGuid():N}");
-        var path = Path.Combine(context.DataDirectory, target);
-        try
+        var commands = new WalArchiveCommands(context);
+        var (result, content) = await commands.ReadHistoryAsync(_command, timeline, timeout, cancellationToken);
+        if (result.HasTimedOut)
         {
-            var commands = new WalArchiveCommands(context);
-            var result = await commands.RunAsync(_command, name, target, timeout, cancellationToken);
-            if (result.HasTimedOut)
-            {
-                context.Warn($"restore_command has timed out, so {name} is assumed not to be in the archive");
-            }
+            var name = TimelineHistory.GetFileName(timeline);
+            context.Warn($"restore_command has timed out, so {name} is assumed not to be in the archive");
+        }
 
-            return result.Succeeded && File.Exists(path) ? await File.ReadAllTextAsync(path, cancellationToken) : null;
-        }
-        finally
-        {
-            File.Delete(path);
-        }
+        return content;
     }
 }

@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Postgres.Archiving;
@@ -34,4 +35,11 @@ internal static partial class ArchivingLog
         Message = "Discarded {Count} unarchived WAL file(s) on request. If the archive lacks them, take a base backup"
     )]
     public static partial void Discarded(ILogger logger, int count);
+
+    [LoggerMessage(
+        EventId = 4957,
+        Level = LogLevel.Warning,
+        Message = "A restore may not reach timeline {Timeline} unless it sets recovery_target_timeline: {Problem}. The archive will be checked again"
+    )]
+    public static partial void TimelineMayBeUnreachable(ILogger logger, Timeline timeline, string problem);
 }

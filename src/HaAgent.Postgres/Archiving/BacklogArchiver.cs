@@ -24,6 +24,7 @@ internal sealed class BacklogArchiver : IAsyncDisposable
     private readonly ServerContext _context;
     private readonly ArchiveBacklog _backlog;
     private readonly WalArchiveCommands _commands;
+    private readonly TimelineGapFiller _gaps;
     private readonly ITimer _timer;
 
     /// <summary>Held during a pass over the backlog, and by a job that changes <c>pg_wal</c>.</summary>
@@ -34,11 +35,13 @@ internal sealed class BacklogArchiver : IAsyncDisposable
     private Instant _nextLogAt = Instant.Zero;
     private string _lastFailedFile = "";
 
-    public BacklogArchiver(ServerContext context, ArchiveBacklog backlog)
+    public BacklogArchiver(ServerContext context, ArchiveBacklog backlog, TimelineGapFiller gaps)
     {
         (_context, _backlog, _commands) = (context, backlog, new WalArchiveCommands(context));
+        _gaps = gaps;
         var never = Timeout.InfiniteTimeSpan;
         _timer = context.Clock.CreateTimer(state => _ = RunPassAsync(), null, never, never);
+        context.Readings.Changed += WakeAfterPromotion;
     }
 
     /// <summary>Begins a pass. No timer runs while the backlog is empty.</summary>
@@ -90,6 +93,7 @@ internal sealed class BacklogArchiver : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        _context.Readings.Changed -= WakeAfterPromotion;
         _timer.Dispose();
         _ = await TryEndPassAsync().ConfigureAwait(false) || await _gate.WaitAsync(GracePeriod).ConfigureAwait(false);
     }
@@ -105,6 +109,14 @@ internal sealed class BacklogArchiver : IAsyncDisposable
 
         await _interruption.CancelAsync().ConfigureAwait(false);
         return false;
+    }
+
+    private void WakeAfterPromotion()
+    {
+        if (_gaps.IsDue)
+        {
+            Wake();
+        }
     }
 
     private void Schedule(TimeSpan delay) => _timer.Change(delay, Timeout.InfiniteTimeSpan);
@@ -147,7 +159,11 @@ internal sealed class BacklogArchiver : IAsyncDisposable
         string? problem = null;
         try
         {
-            problem = await StepRunner.TryAsync(() => ArchiveAllAsync(_interruption.Token));
+            do
+            {
+                problem = await StepRunner.TryAsync(() => ArchiveAllAsync(_interruption.Token));
+            } while (!_shouldYield && await _gaps.FillAsync(_interruption.Token));
+
             if (problem is not null && _context.Now >= _nextLogAt)
             {
                 _nextLogAt = _context.Now + LogInterval;
@@ -161,7 +177,7 @@ internal sealed class BacklogArchiver : IAsyncDisposable
         finally
         {
             _gate.Release();
-            if (problem is not null || _context.Readings.Latest.UnarchivedWalFiles > 0)
+            if (problem is not null || _context.Readings.Latest.UnarchivedWalFiles > 0 || _gaps.IsDue)
             {
                 Schedule(RetryDelay);
             }
@@ -226,10 +242,13 @@ internal sealed class BacklogArchiver : IAsyncDisposable
         }
 
         // In a pipeline, such a command would report success for a file that is no longer there.
+        var isInWalDirectory =
+            _backlog.Kept.IsLinked(name)
+            || (TimelineHistory.IsFileName(name) && File.Exists(Path.Combine(_backlog.Kept.WalDirectory, name)));
         if (
             !command.Contains("%p", StringComparison.Ordinal)
             && command.Contains("%f", StringComparison.Ordinal)
-            && !_backlog.Kept.IsLinked(name)
+            && !isInWalDirectory
         )
         {
             return $"archive_command must read the file from %p, because {name} is no longer in pg_wal itself";
@@ -241,6 +260,12 @@ internal sealed class BacklogArchiver : IAsyncDisposable
         if (result.ExitCode is null)
         {
             _timeout = _timeout < MaxTimeout ? _timeout * 2 : MaxTimeout;
+        }
+
+        if (result.ExitCode > 0 && await _gaps.IsSuperfluousAsync(name, cancellationToken))
+        {
+            _backlog.Remove(name);
+            return null;
         }
 
         // Many commands refuse a file that an interrupted attempt has already archived.

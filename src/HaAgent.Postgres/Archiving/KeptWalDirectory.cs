@@ -40,6 +40,8 @@ internal sealed class KeptWalDirectory(string walDirectory)
             .Select(marker => Path.GetFileNameWithoutExtension(marker))
             .Where(name => UnixFileSystem.Exists(GetServerPath(name)));
 
+    public bool IsReady(string name) => File.Exists(GetMarker(walDirectory, name, "ready"));
+
     public bool IsDone(string name) => File.Exists(GetMarker(walDirectory, name, "done"));
 
     /// <summary>Whether the server still reads the kept file through a link.</summary>

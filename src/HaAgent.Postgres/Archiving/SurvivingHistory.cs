@@ -15,8 +15,8 @@ internal sealed record SurvivingHistory(Timeline Timeline, ImmutableArray<Histor
     /// <summary>Returns whether a file of <c>pg_wal</c> belongs in the archive, or null if that is unknown.</summary>
     /// <remarks>
     /// The segment with a switch point does not belong there: its end has diverged, and the next timeline has a copy
-    /// of its beginning. The history file of an abandoned timeline does, because recovery stops its search for the
-    /// latest timeline at the first missing ID.
+    /// of its beginning. Nor does the history file of an abandoned timeline, in whose place the primary archives a
+    /// placeholder (see <see cref="TimelineGapFiller"/>).
     /// </remarks>
     /// <param name="size">The size of the file in bytes.</param>
     public bool? Contains(string name, long size)
@@ -32,6 +32,11 @@ internal sealed record SurvivingHistory(Timeline Timeline, ImmutableArray<Histor
         if (timeline >= Timeline || Lines.IsEmpty)
         {
             return null;
+        }
+
+        if (TimelineHistory.IsFileName(name))
+        {
+            return Lines.Any(line => line.ParentTimeline == timeline);
         }
 
         return !isSegment

@@ -1,8 +1,10 @@
 using System.Text.RegularExpressions;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Versions;
+using HaAgent.Postgres.Wal;
 
 namespace HaAgent.Postgres.Archiving;
 
@@ -44,7 +46,7 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
         const string Target = KeptWalDirectory.RelativePath + "/restored";
         var restored = Path.Combine(context.DataDirectory, Target);
         File.Delete(restored);
-        return context.Configuration.RecoveryConf.TryGetValue("restore_command", out var template)
+        return context.FindRestoreCommand() is { } template
             && (await RunAsync(template, file, Target, timeout, cancellationToken)).Succeeded
             && UnixFileSystem.IsCopy(Path.Combine(context.DataDirectory, path), restored);
     }
@@ -64,6 +66,30 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
 
         var result = await RunAsync(template, file, "pg_wal/" + file, CommandTimeout, cancellationToken);
         return result.Succeeded && File.Exists(Path.Combine(context.DataDirectory, "pg_wal", file));
+    }
+
+    /// <summary>Reads an archived history file, without adding it to <c>pg_wal</c>.</summary>
+    /// <returns>The result of the command, and the content of the file if the command has delivered it.</returns>
+    public async Task<(ProcessResult Result, string? Content)> ReadHistoryAsync(
+        string template,
+        Timeline timeline,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        var name = TimelineHistory.GetFileName(timeline);
+        var target = $"pg_wal/haagent-{Guid.NewGuid():N}";
+        var path = Path.Combine(DataDirectory, target);
+        try
+        {
+            var result = await RunAsync(template, name, target, timeout, cancellationToken);
+            var isDelivered = result.Succeeded && File.Exists(path);
+            return (result, isDelivered ? await File.ReadAllTextAsync(path, cancellationToken) : null);
+        }
+        finally
+        {
+            File.Delete(path);
+        }
     }
 
     internal static string ExpandPlaceholders(string template, string file, string path) =>

@@ -15,6 +15,8 @@ internal static class TimelineHistory
 {
     public static string GetFileName(Timeline timeline) => $"{timeline.Value:X8}.history";
 
+    public static bool IsFileName(string name) => name.EndsWith(".history", StringComparison.Ordinal);
+
     /// <summary>Parses a history file, skipping comments, blank lines and malformed lines.</summary>
     public static ImmutableArray<HistoryLine> Parse(string content)
     {

@@ -1,3 +1,4 @@
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.FileSystem;
 
@@ -71,13 +72,24 @@ internal static class TimelinePlaceholders
 
             File.Delete(path);
         }
-
-        static bool IsPlaceholder(string path)
-        {
-            using var reader = new StreamReader(path);
-            return reader.ReadLine()?.StartsWith(CommentPrefix, StringComparison.Ordinal) == true;
-        }
     }
+
+    /// <summary>Returns the placeholder that stands for a skipped ID in the archive.</summary>
+    /// <remarks>Backup tools may reject a history file without lines, so it describes a branch that has no WAL.</remarks>
+    /// <param name="history">The history of that timeline, or else of a later one.</param>
+    public static string FormatForArchive(Timeline skipped, IEnumerable<HistoryLine> history)
+    {
+        var lines = history
+            .Where(line => line.ParentTimeline < skipped)
+            .Select(line => $"{line.ParentTimeline}\t{line.SwitchPoint}\tskipped\n");
+        return $"{CommentPrefix}the cluster has skipped timeline {skipped}.\n{string.Concat(lines)}";
+    }
+
+    /// <exception cref="IOException">The path names a history file that cannot be read.</exception>
+    public static bool IsPlaceholder(string path) =>
+        TimelineHistory.IsFileName(path) && IsPlaceholderText(File.ReadAllText(path));
+
+    public static bool IsPlaceholderText(string content) => content.StartsWith(CommentPrefix, StringComparison.Ordinal);
 
     private static string GetPath(string dataDirectory, Timeline timeline) =>
         Path.Combine(dataDirectory, "pg_wal", TimelineHistory.GetFileName(timeline));
