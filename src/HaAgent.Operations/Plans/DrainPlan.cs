@@ -1,3 +1,4 @@
+using HaAgent.Core.State.Sync;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;
@@ -12,9 +13,6 @@ internal sealed class DrainPlan(ClusterState cluster, ClusterOperation operation
     public override string PointOfNoReturn => "None. haagentctl undrain returns the member to service.";
 
     private string Name => Operation.Request.Member ?? "";
-
-    /// <summary>The number of standbys that could confirm commits afterward.</summary>
-    private int SyncCandidateCount => OtherReplicas.Count(CanBeSynchronous) - (Name == Leader ? 1 : 0);
 
     private IEnumerable<Member> OtherReplicas => Replicas.Where(replica => replica.Name.Value != Name);
 
@@ -44,14 +42,15 @@ internal sealed class DrainPlan(ClusterState cluster, ClusterOperation operation
 
     public override IEnumerable<string> FindWarnings(HaSettings settings)
     {
-        if (OtherReplicas.Count(CanLead) <= (Name == Leader ? 1 : 0))
+        var standbys = CountRemainingStandbys(settings.Sync);
+        if (OtherReplicas.Count(CanLead) <= (Name == Leader ? 1 : 0) || (settings.Sync.IsOn && standbys == 0))
         {
             yield return "no member will be left to take over from the leader";
         }
 
-        if (settings.Sync.IsOn && SyncCandidateCount < settings.Sync.NodeCount)
+        if (settings.Sync.IsOn && standbys < settings.Sync.NodeCount)
         {
-            yield return $"commits will have {SyncCandidateCount} of {settings.Sync.NodeCount} synchronous standbys";
+            yield return $"commits will have {standbys} of {settings.Sync.NodeCount} synchronous standbys";
         }
     }
 
@@ -67,9 +66,31 @@ internal sealed class DrainPlan(ClusterState cluster, ClusterOperation operation
             return "synchronous_cross_site allows no synchronous standby that could take over; change that setting";
         }
 
-        return settings.Sync is { IsOn: true, IsStrict: true } && SyncCandidateCount <= 0
+        return settings.Sync is { IsOn: true, IsStrict: true } && CountRemainingStandbys(settings.Sync) == 0
             ? "commits would be blocked; add a standby, or turn off synchronous_mode_strict"
             : null;
+    }
+
+    /// <summary>Returns how many standbys could confirm commits afterward, with the least favorable leader.</summary>
+    private int CountRemainingStandbys(SyncSettings settings) =>
+        GetPossibleLeaders()
+            .Select(leader =>
+                SyncCandidates.Predict(Cluster, settings, leader).Count(standby => standby.Name.Value != Name)
+            )
+            .DefaultIfEmpty(0)
+            .Min();
+
+    private IEnumerable<NodeName> GetPossibleLeaders()
+    {
+        if (Name != Leader)
+        {
+            return [Cluster.LeaderName];
+        }
+
+        // With a quorum above 0, a member can take over without being listed in /sync.
+        var candidates = Replicas.Where(CanLead).ToList();
+        var mustBeListed = Cluster.Sync.Quorum == 0 && candidates.Exists(IsSynchronous);
+        return candidates.Where(member => !mustBeListed || IsSynchronous(member)).Select(member => member.Name);
     }
 }
 

@@ -106,8 +106,6 @@ public abstract class OperationPlan(ClusterState cluster, ClusterOperation opera
 
     protected bool CanLead(Member replica) => SwitchoverCandidates.CanLead(cluster, replica);
 
-    protected bool CanBeSynchronous(Member replica) => SwitchoverCandidates.CanBeSynchronous(cluster, replica);
-
     protected string? FindPatroni() =>
         GetSteps().FirstOrDefault(step => cluster.FindMember(new(step.Member)) is { RunsHaAgent: false }) is { } found
             ? $"{found.Member} runs Patroni; migrate it to HaAgent first"

@@ -1,3 +1,4 @@
+using HaAgent.Core.State.Sync;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;
@@ -29,20 +30,14 @@ internal sealed class RolloutPlan(ClusterState cluster, ClusterOperation operati
 
     public override IEnumerable<string> FindWarnings(HaSettings settings)
     {
+        var standbys = SyncCandidates.Predict(Cluster, settings.Sync, Cluster.LeaderName).ToList();
         var effect = DescribeMissingStandby(settings);
-        if (
-            settings.Sync.IsOn
-            && Replicas.Where(CanBeSynchronous).ToList() is [var only]
-            && GetPending(only.Name.Value).CanApply(leader: null)
-        )
+        if (settings.Sync.IsOn && standbys is [var only] && GetPending(only.Name.Value).CanApply(leader: null))
         {
             yield return $"{only.Name} is the only possible synchronous standby, so {effect} while it restarts";
         }
 
-        if (
-            settings.Sync is { IsOn: true, NodeCount: > 1 }
-            && Replicas.Count(CanBeSynchronous) <= settings.Sync.NodeCount
-        )
+        if (settings.Sync is { IsOn: true, NodeCount: > 1 } && standbys.Count <= settings.Sync.NodeCount)
         {
             yield return "commits have fewer standbys than synchronous_node_count while a replica restarts";
         }

@@ -1,3 +1,4 @@
+using HaAgent.Core.State.Sync;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 
@@ -8,11 +9,7 @@ internal static class SwitchoverCandidates
 {
     public static bool CanLead(ClusterState cluster, Member replica) =>
         replica is { IsRunning: true, Tags.NoFailover: false }
-        && (!cluster.Sync.IsActive || CanBeSynchronous(cluster, replica));
-
-    public static bool CanBeSynchronous(ClusterState cluster, Member replica) =>
-        replica is { IsRunning: true, Tags.AllowsSync: true }
-        && !GetReplicas(cluster).Any(upstream => upstream.Name == replica.Tags.ReplicateFrom);
+        && (!cluster.Sync.IsActive || SyncCandidates.IsDirectCandidate(cluster, replica, cluster.LeaderName));
 
     /// <summary>Returns whether there are candidates, but <c>synchronous_cross_site</c> excludes them all.</summary>
     public static bool AreExcludedBySite(ClusterState cluster, SyncSettings settings)

@@ -58,10 +58,11 @@ internal sealed class SimulatedOperation
 
     private TimeSpan Now => Cluster.World.Time.Now;
 
-    public void Start(OperationKind kind, bool keepLeader = false)
+    public void Start(OperationKind kind, bool keepLeader = false, string? member = null, int drainSeconds = 1)
     {
         _target = kind == OperationKind.Restore ? Commits[^20] : null;
-        var request = new OperationRequest(kind, kind == OperationKind.Drain ? Cluster.Leader : null, DrainSeconds: 1)
+        member ??= kind == OperationKind.Drain ? Cluster.Leader : null;
+        var request = new OperationRequest(kind, member, DrainSeconds: drainSeconds)
         {
             KeepLeader = keepLeader,
             Target = new(Lsn: _target?.Lsn.Value),

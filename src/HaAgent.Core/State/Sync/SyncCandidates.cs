@@ -67,6 +67,21 @@ internal static class SyncCandidates
     public static bool MayBeSynchronous(Member member) =>
         member is { IsRunning: true, Tags: { NoSync: false, SyncPriority: > 0 } };
 
+    /// <summary>Predicts from the member keys which members a primary could choose, if they stream.</summary>
+    public static IEnumerable<Member> Predict(ClusterState cluster, SyncSettings settings, NodeName primary) =>
+        cluster.Members.Where(member =>
+            IsDirectCandidate(cluster, member, primary)
+            && settings.AllowsSite(cluster.FindMember(primary)?.Site, member.Site)
+        );
+
+    /// <summary>Returns whether the tags let a member be a synchronous standby of this primary, in any site.</summary>
+    public static bool IsDirectCandidate(ClusterState cluster, Member member, NodeName primary)
+    {
+        var upstream = member.Tags.ReplicateFrom;
+        var cascades = upstream != primary && upstream != member.Name && cluster.FindMember(upstream) is not null;
+        return member.Name != primary && member is { IsRunning: true, Tags.AllowsSync: true } && !cascades;
+    }
+
     /// <summary>Returns the LSN that each streaming standby has confirmed, by case-insensitive name.</summary>
     public static ImmutableDictionary<string, Lsn> GetConfirmedLsns(SqlReading.Answered sql) =>
         sql
