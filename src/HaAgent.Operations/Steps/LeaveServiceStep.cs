@@ -1,5 +1,7 @@
 using HaAgent.Core.Node;
+using HaAgent.Core.Rules.Sync;
 using HaAgent.Model.Operations;
+using HaAgent.Model.Values;
 using HaAgent.Operations.Execution;
 
 namespace HaAgent.Operations.Steps;
@@ -17,7 +19,22 @@ internal sealed class LeaveServiceStep : StepType
         await step.WaitAsync("the leader keeps this member as a synchronous standby", status =>
             step.Member.IsLeader || status.Cluster?.Sync.Lists(status.Name) == false
         );
+        await WaitForReplacementAsync(step);
         await step.Member.DrainReadsAsync(step.Operation.Request.DrainSeconds, step.Cancellation);
         return step.Member.IsLeader ? null : new();
+    }
+
+    /// <summary>The operator may power the host off as soon as the drain has finished.</summary>
+    private static async Task WaitForReplacementAsync(StepContext step)
+    {
+        var deadline = Instant.Now(step.Member.Clock) + SyncRelease.GetTimeout(step.Member.Status.Settings);
+        while (
+            step.Member.Status.View is { } view
+            && SyncRelease.IsReplacementPending(view)
+            && Instant.Now(step.Member.Clock) < deadline
+        )
+        {
+            await step.DelayAsync(LocalMember.PollInterval);
+        }
     }
 }

@@ -1,6 +1,7 @@
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.State.Sync;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
@@ -9,26 +10,31 @@ namespace HaAgent.Core.Rules.Sync;
 
 /// <summary>
 /// Lets a synchronous standby stop without blocking commits. The standby publishes the <c>nosync</c> tag and waits
-/// until the leader has removed it from <c>/sync</c>.
+/// until the leader has removed it from <c>/sync</c>, and has listed another standby if there is one.
 /// </summary>
 internal static class SyncRelease
 {
     /// <summary>
-    /// Returns a decision to wait until the leader has removed this standby from <c>/sync</c>, or null if no wait is
+    /// Returns a decision to wait until the leader has replaced this standby in <c>/sync</c>, or null if no wait is
     /// needed.
     /// </summary>
     public static Decision? WaitIfSynchronous(NodeView view) =>
         GetDeadline(view) is { } deadline ? new Decision.Wait(ReasonId.WaitingForSyncRelease, deadline) : null;
 
     /// <summary>
-    /// Returns when this standby stops waiting for its removal from <c>/sync</c>. Returns null if no wait is needed or
-    /// that time has passed.
+    /// Returns when this standby stops waiting for its replacement in <c>/sync</c>. Returns null if no wait is needed
+    /// or that time has passed.
     /// </summary>
     public static Instant? GetDeadline(NodeView view)
     {
-        if (view.State.StopPlannedSince + (2 * view.Settings.LoopWait) is not { } deadline || view.At >= deadline)
+        if (view.State.StopPlannedSince + GetTimeout(view.Settings) is not { } deadline || view.At >= deadline)
         {
             return null;
+        }
+
+        if (IsReplacementPending(view))
+        {
+            return deadline;
         }
 
         if (view.Cluster is not { } cluster || !IsSynchronousStandby(view, cluster.Sync))
@@ -40,9 +46,21 @@ internal static class SyncRelease
         var canBeReleased =
             !view.Settings.Sync.IsStrict
             || view.State.Procedure is { ReplacesData: true }
-            || HasSubstitute(view, cluster);
+            || GetSubstitutes(view, cluster).Any();
         return canBeReleased ? deadline : null;
     }
+
+    /// <summary>Returns the longest wait. The leader may reject a substitute for reasons that only it knows.</summary>
+    public static TimeSpan GetTimeout(HaSettings settings) => 2 * settings.LoopWait;
+
+    /// <summary>
+    /// Returns whether <c>/sync</c> lists no standby, although the leader could list one other than this replica. The
+    /// leader empties the list while it exchanges its only standby, and no automatic failover is possible meanwhile.
+    /// </summary>
+    public static bool IsReplacementPending(NodeView view) =>
+        IsReplicaInSyncMode(view)
+        && view.Cluster is { Sync: { IsActive: true, Voters.IsEmpty: true } } cluster
+        && GetSubstitutes(view, cluster).Any(member => member.IsStreaming);
 
     /// <summary>
     /// Returns the settings to publish in the member key. In synchronous mode, the <c>nosync</c> tag is added if the
@@ -66,13 +84,14 @@ internal static class SyncRelease
     private static bool IsSynchronousStandby(NodeView view, SyncState sync)
     {
         var isListedAsStandby = sync.IsActive && sync.Leader != view.Self && sync.Lists(view.Self);
-        return isListedAsStandby && view.Settings.Sync.IsOn && view.IsReplica() && view.HasOtherLeader();
+        return isListedAsStandby && IsReplicaInSyncMode(view);
     }
 
-    private static bool HasSubstitute(NodeView view, ClusterState cluster) =>
-        cluster.Members.Any(member =>
-            member.Name != view.Self
-            && member.Name != view.LeaderName()
-            && member is { IsRunning: true, Tags.NoSync: false }
-        );
+    private static bool IsReplicaInSyncMode(NodeView view) =>
+        view.Settings.Sync.IsOn && view.IsReplica() && view.HasOtherLeader();
+
+    private static IEnumerable<Member> GetSubstitutes(NodeView view, ClusterState cluster) =>
+        SyncCandidates
+            .Predict(cluster, view.Settings.Sync, cluster.LeaderName)
+            .Where(member => member.Name != view.Self);
 }

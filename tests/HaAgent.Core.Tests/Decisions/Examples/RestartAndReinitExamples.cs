@@ -29,6 +29,21 @@ internal static class RestartAndReinitExamples
             Restarting(Given.Replica().WithSyncStandbys(quorum: 0, "b"), asPrimary: false, stopped: false)
                 .WithState(s => s.With(new() { StopPlannedSince = Given.Now }))
         ),
+        Expect<Decision.Wait>(
+            ReasonId.WaitingForSyncRelease,
+            "A standby that is to restart has left /sync, which lists no substitute yet",
+            ReleasedStandby(ReplicationState.Streaming, secondsAgo: 1)
+        ),
+        Expect<JobSpec.StopForRestart>(
+            ReasonId.RestartStopping,
+            "A standby that is to restart has left /sync, and no other standby streams",
+            ReleasedStandby(ReplicationState.None, secondsAgo: 1)
+        ),
+        Expect<JobSpec.StopForRestart>(
+            ReasonId.RestartStopping,
+            "A standby that is to restart has left /sync, and the leader has listed no substitute for two cycles",
+            ReleasedStandby(ReplicationState.Streaming, secondsAgo: 20)
+        ),
         Expect<JobSpec.StopForRestart>(
             ReasonId.RestartStopping,
             "A restart of the leader has been admitted",
@@ -91,6 +106,11 @@ internal static class RestartAndReinitExamples
                 new() { ScheduledRestart = new(Given.Today - TimeSpan.FromSeconds(secondsAgo), default, null, "{}") }
             )
         );
+
+    private static Given ReleasedStandby(ReplicationState others, int secondsAgo) =>
+        Restarting(Given.Replica().WithSyncStandbys(quorum: 0), asPrimary: false, stopped: false)
+            .WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { ReplicationState = others })] })
+            .WithState(s => s.With(new() { StopPlannedSince = Given.Now - TimeSpan.FromSeconds(secondsAgo) }));
 
     private static Given Restarting(Given given, bool asPrimary, bool stopped = true) =>
         given.WithState(s => s.With(new() { Procedure = new Restart(1, asPrimary, null).WithStopped(stopped) }));
