@@ -37,6 +37,9 @@ public interface IBackups
     /// <summary>Checks that a backup can be taken.</summary>
     Task CheckAsync(CancellationToken cancellationToken);
 
+    /// <summary>Returns whether only another host can start a backup; null if that could not be checked.</summary>
+    Task<bool?> NeedsRepositoryHostAsync(CancellationToken cancellationToken);
+
     /// <summary>Takes a backup, and checks that the repository lists it.</summary>
     /// <param name="mayExpire">Whether the tool may delete older backups afterward.</param>
     Task CreateAsync(BackupType type, bool mayExpire, CancellationToken cancellationToken);

@@ -10,6 +10,24 @@ internal sealed class BackUpNewDataStep : AfterCutoverStep
 
     public override string Describe(string member) => $"back up {member}";
 
+    /// <summary>Adds a warning to the outcome of a cutover's check if this step is going to fail.</summary>
+    public static async Task<StepOutcome> AddForecastAsync(StepContext step, StepOutcome check)
+    {
+        if (!check.CanBackUp || step.Member.Status.Name.Value != step.Operation.Request.Member)
+        {
+            return check;
+        }
+
+        var warning = await step.Tools.Backups.NeedsRepositoryHostAsync(step.Cancellation) switch
+        {
+            true =>
+                "pgBackRest has a repository host, so the final backup will fail without haagent.backup.create_command; set that, or take the backup on that host and run haagentctl operation resume",
+            null => "it was not checked whether the final backup must start on a repository host",
+            false => null,
+        };
+        return check with { Warning = StepOutcome.Join(check.Warning, warning) };
+    }
+
     internal override async Task<StepOutcome?> ExecuteAsync(StepContext step)
     {
         var isLastAttempt = step.Operation.Attempts + 1 >= MaxAttempts;

@@ -16,5 +16,8 @@ internal sealed class CheckTargetStep : StepType
         $"check the backups, the archive and the disk space from {member}";
 
     internal override async Task<StepOutcome?> ExecuteAsync(StepContext step) =>
-        await step.Tools.Cutover.CheckAsync(step.Cluster, step.Cancellation);
+        await BackUpNewDataStep.AddForecastAsync(
+            step,
+            await step.Tools.Cutover.CheckAsync(step.Cluster, step.Cancellation)
+        );
 }

@@ -18,5 +18,8 @@ internal sealed class CheckUpgradeStep : StepType
         $"check the programs, settings, extensions, locales and disk space of {member}";
 
     internal override async Task<StepOutcome?> ExecuteAsync(StepContext step) =>
-        await step.Tools.Cutover.CheckAsync(step.Cluster, step.Cancellation);
+        await BackUpNewDataStep.AddForecastAsync(
+            step,
+            await step.Tools.Cutover.CheckAsync(step.Cluster, step.Cancellation)
+        );
 }

@@ -112,6 +112,24 @@ public sealed partial class BackupTool : IBackups
     public Task TestRestoreAsync(string restorePoint, CancellationToken cancellationToken) =>
         RestoreTest.RunAsync(restorePoint, cancellationToken);
 
+    public async Task<bool?> NeedsRepositoryHostAsync(CancellationToken cancellationToken)
+    {
+        if (CreateCommand is not null || !UsesPgBackRest)
+        {
+            return false;
+        }
+
+        try
+        {
+            // The help shows the value in effect, whether it comes from a file, the environment or an argument.
+            return FirstRepositoryValue().IsMatch(await QueryAsync(["help", "info", "repo-host"], cancellationToken));
+        }
+        catch (StepFailedException)
+        {
+            return null;
+        }
+    }
+
     public Task<bool> IsArchivingAsync(CancellationToken cancellationToken) =>
         new ArchiveCheck(_context, this).IsWorkingAsync(cancellationToken);
 
@@ -352,6 +370,10 @@ public sealed partial class BackupTool : IBackups
     /// <summary>Matches a warning with its indented continuation lines.</summary>
     [GeneratedRegex(@"\bWARN(ING)?:.*(\n +\S.*)*", RegexOptions.ExplicitCapture)]
     private static partial Regex WarningMessage();
+
+    /// <summary>Matches an option's value for the default repository. Newer versions list every repository.</summary>
+    [GeneratedRegex(@"\ncurrent:( \S|\s+repo1:)", RegexOptions.ExplicitCapture)]
+    private static partial Regex FirstRepositoryValue();
 
     /// <summary>Keeps the options that are valid for every command of pgBackRest.</summary>
     [GeneratedRegex(

@@ -57,6 +57,9 @@ internal sealed class SimOperationHost(
 
         public Task CheckCommitAsync(CancellationToken cancellationToken) => data.WorkAsync(cancellationToken);
 
+        public Task<bool?> NeedsRepositoryHostAsync(CancellationToken cancellationToken) =>
+            Task.FromResult<bool?>(false);
+
         public Task<bool> DiscardKeptDataAsync() => Task.FromResult(false);
 
         public StepOutcome SaveOutput(StepOutcome outcome)

@@ -53,6 +53,19 @@ public sealed class PgBackRestRepository(TestCluster cluster, string program, st
         }
     }
 
+    /// <summary>Makes a node reach the repository by the remote protocol, over a shell instead of SSH.</summary>
+    public void UseRepositoryHost(TestNode node)
+    {
+        var file = GetConfigurationFile(node);
+        File.Copy(file, $"{file}.host");
+        File.WriteAllText($"{file}.ssh", "#!/bin/sh\nfor command; do :; done\nexec sh -c \"$command\"\n");
+        File.SetUnixFileMode($"{file}.ssh", File.GetUnixFileMode("/bin/sh"));
+        File.AppendAllText(
+            file,
+            $"\nrepo1-host=backup\nrepo1-host-cmd={program}\nrepo1-host-config={file}.host\ncmd-ssh={file}.ssh\n"
+        );
+    }
+
     /// <summary>Returns the program with the options of a node.</summary>
     public string GetCommand(TestNode node) => $"{program} {string.Join(' ', GetOptions(node))}";
 
