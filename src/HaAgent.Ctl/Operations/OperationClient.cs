@@ -44,8 +44,7 @@ internal sealed class OperationClient(CtlContext context)
             throw Refuse(request, refusal);
         }
 
-        var plan = OperationPlan.For(cluster, await RunChecksAsync(cluster, operation));
-        PrintPlan(plan, plan.FindWarnings(settings));
+        await PrintPlanAsync(cluster, await RunChecksAsync(cluster, operation), settings);
         if (isDryRun)
         {
             Print("This was a dry run. Nothing was changed.");
@@ -63,9 +62,8 @@ internal sealed class OperationClient(CtlContext context)
     public async Task ContinueAsync(ClusterOperation operation, bool isDryRun)
     {
         var cluster = await ReadAsync();
-        var plan = OperationPlan.For(cluster, OperationTransitions.Continue(operation));
         var settings = ClusterConfig.From(cluster).Settings ?? HaSettings.Default;
-        PrintPlan(plan, operation.IsCommitted ? [] : plan.FindWarnings(settings));
+        await PrintPlanAsync(cluster, OperationTransitions.Continue(operation), settings);
         if (!isDryRun)
         {
             await context.ConfirmAsync(
@@ -247,7 +245,7 @@ internal sealed class OperationClient(CtlContext context)
 
         if (operation.IsRunning)
         {
-            Add("waiting: ", operation.Failure?.Warning);
+            Add("waiting: ", operation.RollbackObstacle);
             Add("waiting: ", operation.Current is null ? OperationPlan.For(_cluster, operation).FindObstacle() : null);
             Add(
                 "   ",
@@ -342,8 +340,17 @@ internal sealed class OperationClient(CtlContext context)
         return operation;
     }
 
-    private void PrintPlan(OperationPlan plan, IEnumerable<string> warnings)
+    private async Task PrintPlanAsync(ClusterState cluster, ClusterOperation operation, HaSettings settings)
     {
+        var plan = OperationPlan.For(cluster, operation);
+        var effects = new PlanSideEffects(cluster, operation, settings);
+        var replies = await Task.WhenAll(
+            effects.MembersToAsk.Select(async member =>
+                (member.Name, await context.Api.GetBlockersAsync(member, context.Cancellation))
+            )
+        );
+        var (warnings, pointOfNoReturn) = effects.Describe(replies.ToDictionary());
+        warnings.AddRange(operation.IsCommitted ? [] : plan.FindWarnings(settings));
         foreach (var warning in warnings)
         {
             Print($"  warning  {warning}");
@@ -366,7 +373,7 @@ internal sealed class OperationClient(CtlContext context)
             Print("Interruption of reads: Each replica is stopped, with its queries, until its own step has finished.");
         }
 
-        Print($"Point of no return: {plan.PointOfNoReturn}");
+        Print($"Point of no return: {pointOfNoReturn}");
     }
 
     /// <summary>Starts, resumes or aborts an operation, and returns its new record.</summary>

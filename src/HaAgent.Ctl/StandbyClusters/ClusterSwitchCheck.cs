@@ -1,4 +1,5 @@
 using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Doctor;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 
@@ -36,6 +37,7 @@ internal sealed class ClusterSwitchCheck(SwitchSide source, SwitchSide target)
         );
         if (HasPassed && source.Standby is null)
         {
+            await CheckUnloggedTablesAsync();
             CheckSlots(allowsSlotLoss);
             await CheckReplicationAsync();
         }
@@ -74,6 +76,18 @@ internal sealed class ClusterSwitchCheck(SwitchSide source, SwitchSide target)
                 ? new(DryRunStatus.Ok, $"{side.Name} is led by {side.Leader.Name}.")
                 : new(DryRunStatus.Failed, $"{side.Name} {problem}.")
         );
+    }
+
+    private async Task CheckUnloggedTablesAsync()
+    {
+        var reply = await source.Context.Api.GetBlockersAsync(
+            source.Cluster.LeaderMember!,
+            source.Context.Cancellation
+        );
+        if ((reply?.UnloggedTables ?? UnloggedTables.NotReported).Describe() is { } tables)
+        {
+            _checks.Insert(0, new(DryRunStatus.Warning, $"The switchover would empty {tables}."));
+        }
     }
 
     private void CheckSlots(bool allowsSlotLoss)

@@ -37,6 +37,8 @@ public sealed class DryRun
     /// <summary>The results of the checks that observe the cluster over time; null if they were not run.</summary>
     private Observations? _observations;
 
+    private UnloggedTables _unlogged = UnloggedTables.None;
+
     private DryRun(ClusterSurvey survey, OperatorRequest request, FailoverRequest key) =>
         (_survey, _request, _key) = (survey, request, key);
 
@@ -65,15 +67,29 @@ public sealed class DryRun
     {
         var first = Create(survey, request);
         var result = first.Run();
-        if (!result.WouldSucceed || first._candidates.Count == 0 || survey.Cluster.LeaderMember is not { } leader)
+        if (!result.WouldSucceed)
         {
             return result;
         }
 
-        var blockers = first.PausesPoolers ? askLeader(leader) : Task.FromResult<SwitchoverBlockers?>(null);
-        var lagging = await ReplayCheck.FindLaggingAsync(survey.LeaderPosition, PollAsync, clock, cancellationToken);
+        var canAskLeader = first.IsHandover && !survey.GetReport(first.Leader).IsPatroni;
+        var blockers =
+            canAskLeader && survey.Cluster.LeaderMember is { } leader
+                ? askLeader(leader)
+                : Task.FromResult<SwitchoverBlockers?>(null);
         var second = Create(survey, request);
-        second._observations = new Observations(lagging, (await blockers)?.Poolers);
+        if (first._candidates.Count > 0)
+        {
+            var lagging = await ReplayCheck.FindLaggingAsync(
+                survey.LeaderPosition,
+                PollAsync,
+                clock,
+                cancellationToken
+            );
+            second._observations = new Observations(lagging, (await blockers)?.Poolers);
+        }
+
+        second._unlogged = (await blockers)?.UnloggedTables ?? UnloggedTables.NotReported;
         return second.Run();
 
         async Task<ImmutableArray<PeerReading>> PollAsync()
@@ -120,7 +136,7 @@ public sealed class DryRun
         var outcome = ClusterExplainer.DescribeSuccessors(_survey, successors);
         var loss = IsHandover ? "No WAL would be lost." : ClusterExplainer.DescribeLoss(_survey, successors);
         ImmutableArray<NodeName> names = [.. successors.Select(successor => successor.Name)];
-        var caveat = CheckProblems(names);
+        var caveat = CheckUnloggedTables() + CheckProblems(names);
         if (!IsHandover)
         {
             caveat += " This assumes that the previous primary has stopped.";
@@ -139,6 +155,19 @@ public sealed class DryRun
             [.. _checks],
             [.. DryRunSteps.List(_survey, _request is OperatorRequest.Switchover, names)]
         );
+    }
+
+    /// <returns>A sentence to append to the summary, or an empty string.</returns>
+    private string CheckUnloggedTables()
+    {
+        // A standby cluster has no unlogged rows to lose.
+        if (_survey.Settings.Standby is not null || _unlogged.Describe() is not { } tables)
+        {
+            return "";
+        }
+
+        _checks.Insert(0, new(DryRunStatus.Warning, $"The {Action} would empty {tables}."));
+        return _unlogged.Count > 0 ? " All unlogged tables would be emptied." : "";
     }
 
     /// <summary>Warns of the findings about the cluster, the leader and its successors.</summary>

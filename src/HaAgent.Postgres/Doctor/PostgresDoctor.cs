@@ -53,6 +53,29 @@ public sealed class PostgresDoctor
         }
     }
 
+    /// <inheritdoc cref="UnloggedTableSearch"/>
+    public Task<UnloggedTables> FindUnloggedTablesAsync() => new UnloggedTableSearch(_context).RunAsync();
+
+    /// <summary>Returns the physical replication clients other than base backups; null if the query fails.</summary>
+    public async Task<ConnectedStandby[]?> FindStandbysAsync()
+    {
+        // Only a logical WAL sender is connected to a database.
+        const string Query = """
+            SELECT r.application_name, coalesce(host(r.client_addr), 'localhost')
+              FROM pg_stat_replication r JOIN pg_stat_activity a USING (pid)
+             WHERE a.datid IS NULL AND r.state IN ('catchup', 'streaming') AND r.application_name <> 'pg_basebackup'
+            """;
+        try
+        {
+            await using var session = await _context.ConnectAsync(Timeout, CancellationToken.None);
+            return [.. (await session.QueryAsync(Query)).Select(row => new ConnectedStandby($"{row[0]}", $"{row[1]}"))];
+        }
+        catch (Exception e) when (e is NpgsqlException or TimeoutException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Returns when the certificate that the local server presents expires; null if it has none.</summary>
     public async Task<DateTimeOffset?> GetServedCertificateExpiryAsync()
     {

@@ -88,7 +88,7 @@ internal sealed class DoctorEndpoints : IRestEndpoints
         var mayReadQueries = await MayReadFilesAsync(request);
         return await RespondAsync(request, _blockers, blockers =>
             JsonSerializer.SerializeToUtf8Bytes(
-                mayReadQueries ? blockers : blockers with { Queries = [] },
+                mayReadQueries ? blockers : blockers.Redact(),
                 DoctorJson.Default.SwitchoverBlockers
             )
         );

@@ -27,10 +27,19 @@ internal sealed class NodeDoctor(FeatureContext agent, CheckRunner checks, PgBou
         return files.Value ?? [new SupportFile("the settings and logs", Content: null, files.Error)];
     }
 
-    public async Task<SwitchoverBlockers> FindBlockersAsync(NodeStatus status) =>
-        status.LastCluster?.LeaderName == status.Name
-            ? new([], await (pgBouncer?.RehearsePauseAsync(status) ?? Task.FromResult<PauseProblem[]>([])))
-            : new(await Task.Run(agent.Postgres.Doctor.FindReplayBlockersAsync), []);
+    public async Task<SwitchoverBlockers> FindBlockersAsync(NodeStatus status)
+    {
+        var postgres = agent.Postgres.Doctor;
+        var standbys = Task.Run(postgres.FindStandbysAsync);
+        if (status.LastCluster?.LeaderName != status.Name)
+        {
+            return new(await Task.Run(postgres.FindReplayBlockersAsync), []) { Standbys = await standbys };
+        }
+
+        var tables = Task.Run(postgres.FindUnloggedTablesAsync);
+        var poolers = pgBouncer is null ? [] : await pgBouncer.RehearsePauseAsync(status);
+        return new([], poolers) { UnloggedTables = await tables, Standbys = await standbys };
+    }
 
     private SupportFile[] ReadSupportFiles()
     {

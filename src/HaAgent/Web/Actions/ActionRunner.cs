@@ -63,8 +63,8 @@ internal sealed class ActionRunner(ClusterMonitor monitor, MemberClient client, 
             aborted
         );
 
-    private Task<SwitchoverBlockers?> FetchBlockersAsync(Member leader) =>
-        client.GetBlockersAsync(leader, CancellationToken.None);
+    private async Task<SwitchoverBlockers?> FetchBlockersAsync(Member leader) =>
+        (await client.GetBlockersAsync(leader, CancellationToken.None))?.Redact();
 
     private async Task<ActionOutcome> CheckAndSendAsync(string action, ActionRequest request, string @operator)
     {
