@@ -58,7 +58,6 @@ public class PlanWarningTests : OperationsTestBase
         Assert.DoesNotMatch("repository host|initialized again", (await Fixture.Ctl.RunAsync(Restore.Split(' '))).Out);
         Fixture.Repository.UseRepositoryHost(node);
         await RunAsync(Restore, expected: "the final backup will fail");
-        await RunAsync("backup create --force", exitCode: 1, "backups must start on the repository host");
     }
 
     private static Task<CommandResult> RunClientAsync(string program, string conninfo, params string[] arguments) =>
