@@ -68,6 +68,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
     private readonly LogicalSlotCopier _slotCopier;
     private readonly DivergenceInspector _divergenceInspector;
     private readonly DataDirectoryManager _directoryManager;
+    private readonly ReplacedData _replaced;
     private readonly RemotePrimaryLocator _remotePrimaryLocator;
     private readonly StandbyLeaderName _nameAtSource;
     private readonly DivergedWalSaver _divergedWalSaver;
@@ -95,10 +96,11 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
         );
         _backlog = new ArchiveBacklog(context);
         _archiver = new BacklogArchiver(context, _backlog, new(context, _backlog, FindArchiveReadCommand));
-        _replicaCreator = new ReplicaCreator(context, _directoryManager, _backlog);
+        _replaced = new ReplacedData(context);
+        _replicaCreator = new ReplicaCreator(context, _directoryManager, _backlog, _replaced);
         _divergenceInspector = new DivergenceInspector(context);
         _divergedWalSaver = new DivergedWalSaver(context);
-        _rewind = new PgRewind(context, _backlog, SaveDivergedWalAsync);
+        _rewind = new PgRewind(context, _backlog, _applier, SaveDivergedWalAsync);
         _slotCopier = new LogicalSlotCopier(context);
         _remotePrimaryLocator = new RemotePrimaryLocator(context);
     }
@@ -185,6 +187,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
         await server._catalogs.LoadAsync();
         await server._monitor.PollAsync();
         server._archiver.Wake();
+        server._replaced.Wake();
         return server;
     }
 
@@ -399,10 +402,14 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
     public Task<string?> CheckProgramsAsync(Upstream source, CancellationToken cancellationToken) =>
         Task.Run(() => new ProgramLocator(_context).CheckForAsync(source, cancellationToken), cancellationToken);
 
-    public Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken cancellationToken) =>
+    public Task<StepResult> DiscardDataDirectoryAsync(
+        DiscardReason reason,
+        CancellationToken cancellationToken,
+        string? replacementSystem = null
+    ) =>
         RunJobAndPollAsync(() =>
             _archiver.SuspendForAsync(
-                () => _directoryManager.DiscardAsync(reason, _backlog, cancellationToken),
+                () => _directoryManager.DiscardAsync(reason, _backlog, _replaced, replacementSystem, cancellationToken),
                 cancellationToken
             )
         );
@@ -488,6 +495,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _archiver.DisposeAsync().ConfigureAwait(false);
+        _replaced.Dispose();
         _divergedWalSaver.Dispose();
         _writeProbe.Dispose();
         _replayConflicts.Dispose();

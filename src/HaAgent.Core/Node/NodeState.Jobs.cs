@@ -213,6 +213,10 @@ public sealed partial record NodeState
         };
     }
 
+    private static bool RemovesOnlyAfterFailedRewind(HaSettings settings) =>
+        settings.RemoveDataDirectoryOnRewindFailure
+        && (!settings.RemoveDataDirectoryOnDivergedTimelines || settings.Standby is not null);
+
     private NodeState ApplyRewindResult(JobSpec.Rewind job, HaSettings settings, RewindOutcome outcome, Instant at) =>
         outcome switch
         {
@@ -240,6 +244,12 @@ public sealed partial record NodeState
                 Server = Server.WithoutRepairBackoff(),
             },
             RewindOutcome.NotStarted => this with { Server = Server.WithRewindPostponed(at) },
+
+            // As in Patroni, remove_data_directory_on_rewind_failure does not apply if pg_rewind cannot be used at all.
+            RewindOutcome.Unavailable when RemovesOnlyAfterFailedRewind(settings) => this with
+            {
+                Server = Server.WithRewindPostponed(at),
+            },
             _ => this with
             {
                 Divergence = Divergence.WithRepairFailed(),

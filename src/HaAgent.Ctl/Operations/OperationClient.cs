@@ -282,7 +282,7 @@ internal sealed class OperationClient(CtlContext context)
         return _outputs[output];
     }
 
-    /// <summary>A member with <c>commands_from_dcs: false</c> needs this, and reports it if it is missing.</summary>
+    /// <summary>Failures are ignored: a member that needs the approval reports that it is missing.</summary>
     private async Task ApproveAsync(ClusterOperation operation)
     {
         var body = JsonSerializer.SerializeToNode(operation, OperationJson.Default.ClusterOperation);

@@ -176,6 +176,7 @@ public static class FindingCatalog
     // The hosts, and the protection of the cluster.
     public static readonly FindingKind DiskReadOnly = Add("disk_read_only", Writes);
     public static readonly FindingKind DiskSpace = Add("disk_space", Writes, Risk);
+    public static readonly FindingKind OldDataKept = Add("old_data_kept", Failover, Setup);
     public static readonly FindingKind DiskInodes = Add("disk_inodes", Writes, Risk);
     public static readonly FindingKind DiskFull = Add("disk_full", Writes, Risk);
     public static readonly FindingKind CertificateExpired = Add("certificate_expired", Failover, Risk);

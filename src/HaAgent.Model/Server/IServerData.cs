@@ -59,9 +59,15 @@ public interface IServerData : IServerProbe
     /// <summary>
     /// Removes the data directory. With <see cref="DiscardReason.CreationFailed"/>, the directory is renamed with the
     /// suffix <c>.failed</c> instead if a server might have accepted connections with it. With any other reason, the
-    /// files are kept if the first replica creation method reuses them.
+    /// files are kept if the first replica creation method reuses them, and otherwise moved aside, where possible,
+    /// until the replacement streams.
     /// </summary>
-    Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken cancellationToken);
+    /// <param name="replacementSystem">The replacement's system identifier; null for that of the present data.</param>
+    Task<StepResult> DiscardDataDirectoryAsync(
+        DiscardReason reason,
+        CancellationToken cancellationToken,
+        string? replacementSystem = null
+    );
 }
 
 /// <summary>Describes how to create a replica.</summary>
@@ -133,8 +139,11 @@ public enum RewindOutcome
     /// </summary>
     NotStarted,
 
-    /// <summary>pg_rewind is missing, or neither data checksums nor <c>wal_log_hints</c> are on.</summary>
+    /// <summary>pg_rewind was not run, because it would fail on the files of this member or of the leader.</summary>
     NotPossible,
+
+    /// <summary>pg_rewind cannot be executed, or neither data checksums nor <c>wal_log_hints</c> are on.</summary>
+    Unavailable,
 }
 
 public sealed record RewindResult(RewindOutcome Outcome, string Detail);

@@ -15,6 +15,9 @@ public interface IOperationHost
     /// <summary>Returns whether this member may discard data for the operation as it is now.</summary>
     bool IsApproved(ClusterOperation operation);
 
+    /// <summary>Returns whether a client has approved the restore or upgrade through this member's REST API.</summary>
+    bool IsApprovedDirectly(ClusterOperation operation);
+
     /// <summary>Withdraws the approval, so that a forged record cannot repeat the work.</summary>
     void RevokeApproval(OperationSlot slot);
 

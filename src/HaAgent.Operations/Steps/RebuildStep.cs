@@ -45,8 +45,11 @@ internal sealed class RebuildStep : AfterCutoverStep
     /// <returns>False if the step must be planned again.</returns>
     private static async Task<bool> ReinitializeAsync(StepContext step)
     {
+        // Records in the DCS can name any server as the leader, so they do not justify another database system.
+        var isApproved = step.Host.IsApprovedDirectly(step.Operation);
+
         // The configured methods could restore a backup of the old data.
-        var request = new OperatorRequest.Reinitialize(Force: true, FromLeader: true);
+        var request = new OperatorRequest.Reinitialize(Force: true, FromLeader: true, RequiresSameSystem: !isApproved);
         if (!await step.RequestAsync(request, step.Member.Leader))
         {
             return false;
@@ -58,7 +61,12 @@ internal sealed class RebuildStep : AfterCutoverStep
         } while (!step.HasJoined && step.Member.Status.View?.State.Procedure is { ReplacesData: true });
 
         // The HA loop drops the request if the leader turns out not to be primary, as after a DCS outage.
-        Require(step.HasJoined, "the old data could not be replaced; see the log of that member");
+        Require(
+            step.HasJoined,
+            isApproved
+                ? "the old data could not be replaced; see the log of that member"
+                : "the old data could not be replaced; see the log of that member. If the leader is meant to have another system identifier, run haagentctl reinit for that member"
+        );
         return true;
     }
 }

@@ -2,6 +2,7 @@ using System.IO.Enumeration;
 using HaAgent.Linux;
 using HaAgent.Model.Findings;
 using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Provisioning;
 using HaAgent.Postgres.Runtime;
 using static HaAgent.Model.Findings.Quantities;
 
@@ -39,8 +40,17 @@ public sealed class DiskChecks
                 Libc.statvfs(area.Path, out var disk) == 0
                     ? Judge(area.Path, disk, () => DescribeContents(area.Device, disk, areas))
                     : []
-            );
+            )
+            .Concat(KeptCopy.FindAll(_context.DataDirectory).Select(DescribeKeptCopy));
     }
+
+    private static Finding DescribeKeptCopy(KeptCopy copy) =>
+        FindingCatalog.OldDataKept.Warning(
+            "the data from before a rebuild is kept",
+            string.Join(", ", copy.Linked.Prepend(copy.Location)),
+            "The agent deletes it when its replacement streams. Otherwise delete it when you no longer need it.",
+            AdviceCommands.ShowDisk(copy.Location)
+        );
 
     internal static IEnumerable<Finding> Judge(string path, StatVfsBuffer disk, Func<string> describeContents)
     {

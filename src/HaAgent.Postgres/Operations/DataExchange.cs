@@ -181,7 +181,7 @@ internal sealed class DataExchange(ServerContext context, long generation)
             MoveToDataDirectory(New);
         }
 
-        Files.Delete(Path.Join(New, Wal));
+        Files.Delete(UnusedData.Verify(context, New), Path.Join(New, Wal));
     }
 
     /// <summary>Puts the old data back and deletes the new data, on which no server may have run.</summary>
@@ -316,23 +316,24 @@ internal sealed class DataExchange(ServerContext context, long generation)
     private async Task DeleteAllAsync()
     {
         await RemoveServersAsync();
+        var unused = UnusedData.Verify(context, Old, New);
 
         // What an interrupted deletion leaves must not look like data to install or to return to.
-        Files.Delete(ReadyMarker, Path.Join(Old, Global), Path.Join(New, Global));
+        Files.Delete(unused, ReadyMarker, Path.Join(Old, Global), Path.Join(New, Global));
 
         // Two major versions share a tablespace, each with a subdirectory of its own.
         var livePrefix = LinkedDirectory.GetTablespacePrefix(Live);
-        var unused = FindTablespaces(Old)
+        var obsolete = FindTablespaces(Old)
             .Concat(FindTablespaces(New))
             .Where(linked => livePrefix is not null && linked.Prefix != livePrefix);
-        Files.Delete(unused.SelectMany(ListOwnEntries).Append(Path.Join(Live, ArchiveName)));
+        Files.Delete(unused, obsolete.SelectMany(ListOwnEntries).Append(Path.Join(Live, ArchiveName)));
         RestoredServer.PermitLinks(New);
         foreach (var work in ReadDirectoryList().Append(Root))
         {
-            Files.Delete(work);
+            Files.Delete(unused, work);
             if (Path.GetDirectoryName(work) is { } parent && ListEntries(parent) is [])
             {
-                Files.Delete(parent);
+                Files.Delete(unused, parent);
             }
         }
     }
@@ -355,17 +356,18 @@ internal sealed class DataExchange(ServerContext context, long generation)
     private void RemoveNewFromDataDirectory()
     {
         MoveFromDataDirectory(New);
-        Files.Delete(ReadyMarker);
+        var unused = UnusedData.Verify(context, Live, New);
+        Files.Delete(unused, ReadyMarker);
 
         // An interrupted installation may have moved the files of a tablespace without changing its link. Complete
         // that move, so that the files can be found and deleted.
         ListEntries(Path.Join(New, "pg_tblspc")).FindAll(link => ListEntries(link) is []).ForEach(MoveTablespaceIn);
         var placed = FindTablespaces(New).Where(linked => FindLocation(linked.Link) is null);
-        Files.Delete(placed.SelectMany(ListOwnEntries));
-        Files.Delete(ListEntries(Path.Join(Live, Wal)));
+        Files.Delete(unused, placed.SelectMany(ListOwnEntries));
+        Files.Delete(unused, ListEntries(Path.Join(Live, Wal)));
 
         // The links of the new data will lead to the old tablespaces again.
-        Files.Delete(New, MovedMarker);
+        Files.Delete(unused, New, MovedMarker);
     }
 
     private void MoveOldBack()

@@ -51,11 +51,11 @@ internal sealed class DurableFiles(Action? afterChange = null)
     }
 
     /// <summary>Deletes the files and the directory trees that exist.</summary>
-    public void Delete(params IEnumerable<string> paths)
+    public void Delete(UnusedData unused, params IEnumerable<string> paths)
     {
         foreach (var path in paths.Where(Path.Exists).ToList())
         {
-            DataDirectoryManager.Delete([Directory.Exists(path) ? new DirectoryInfo(path) : new FileInfo(path)]);
+            unused.Delete(path);
             Complete(path);
         }
     }

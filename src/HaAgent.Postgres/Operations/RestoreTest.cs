@@ -4,6 +4,7 @@ using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Provisioning;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Sql;
 using HaAgent.Postgres.Versions;
@@ -88,7 +89,7 @@ public sealed class RestoreTest
             var server = new PrivateServer(_context, Path.Join(root, "data"));
             await server.RemoveAsync();
             RestoredServer.PermitLinks(server.Data);
-            Directory.Delete(root, recursive: true);
+            UnusedData.Verify(_context, server.Data).Delete(root);
         }
     }
 

@@ -1,3 +1,4 @@
+using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Sql;
 using Npgsql;
 
@@ -68,8 +69,16 @@ internal sealed class RestoredDatabases(PrivateServer server, SqlSession session
     public async Task RemoveDroppedTablespacesAsync()
     {
         RestoredServer.PermitLinks(server.Data);
-        var links = Directory.GetFileSystemEntries(Path.Join(server.Data, "pg_tblspc"));
-        new DurableFiles().Delete(links.Except((await ListTablespacesAsync()).Select(tablespace => tablespace.Link)));
+        var directory = Path.Join(server.Data, "pg_tblspc");
+        var used = (await ListTablespacesAsync()).Select(tablespace => tablespace.Link);
+        foreach (var link in Directory.GetFileSystemEntries(directory).Except(used))
+        {
+            // An in-place tablespace is a directory. The target of a link is not touched.
+            UnixFileSystem.DeleteDirectoryIfExists(link);
+            File.Delete(link);
+        }
+
+        UnixFileSystem.FsyncDirectory(directory);
     }
 
     private async Task<List<(string Name, string Link)>> ListTablespacesAsync()

@@ -33,9 +33,10 @@ internal sealed class StepLogs(ServerContext context)
             logs.ForEach(log => File.Copy(log, Path.Join(directory, Path.GetFileName(log)), overwrite: true));
             text += logs.Count > 0 ? $"\nThe complete logs are in {directory} on {context.Options.Name}." : "";
             File.WriteAllText(Path.Join(directory, OutputFile), text);
-            new DurableFiles().Delete(
-                Directory.GetDirectories(Root).Order(StringComparer.Ordinal).SkipLast(MaxEntries)
-            );
+            foreach (var old in Directory.GetDirectories(Root).Order(StringComparer.Ordinal).SkipLast(MaxEntries))
+            {
+                Directory.Delete(old, recursive: true);
+            }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or StepFailedException)
         {

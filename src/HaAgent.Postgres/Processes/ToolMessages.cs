@@ -18,6 +18,34 @@ internal static partial class ToolMessages
     /// <summary>Texts that indicate an error message. The last one is printed after an unknown option.</summary>
     private static readonly string[] ErrorIndicators = ["error:", "fatal:", "--help\" for more information"];
 
+    /// <summary>Errors of a recovery that are caused by the data itself, and not by the host or the settings.</summary>
+    private static readonly string[] DamageIndicators =
+    [
+        "could not locate a valid checkpoint record",
+        "could not locate required checkpoint record",
+        "could not find redo location",
+        "WAL ends before",
+        "WAL contains references to invalid pages",
+        "invalid page in block",
+        "is not a child of this server's history",
+        "does not contain minimum recovery point",
+        "has wrong magic",
+        "checksum mismatch",
+    ];
+
+    public static bool ShowsDamagedData(string recoveryError) =>
+        DamageIndicators.Any(indicator => recoveryError.Contains(indicator, StringComparison.Ordinal));
+
+    public static bool IsOutOfSpace(string error) =>
+        error.Contains("No space left on device", StringComparison.OrdinalIgnoreCase)
+        || error.Contains("Disk quota exceeded", StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Returns whether the dynamic linker could not load the program, so that it has never run.</summary>
+    public static bool HasFailedToLoad(ProcessResult result) =>
+        result.ExitCode == 127
+        && result.Error.Contains("error while loading shared libraries", StringComparison.Ordinal)
+        && !result.Error.Contains("connected to server", StringComparison.Ordinal);
+
     /// <summary>
     /// Returns whether pg_rewind failed before it began to copy. That is certain only if the tool exited with its own
     /// error message, and its complete output lacks the <c>--progress</c> line that announces the copying.

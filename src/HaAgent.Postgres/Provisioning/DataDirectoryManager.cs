@@ -157,16 +157,25 @@ internal sealed class DataDirectoryManager(ServerContext context)
         context.CreationMarker.Remove();
     }
 
+    /// <inheritdoc cref="IServerData.DiscardDataDirectoryAsync"/>
     public Task<StepResult> DiscardAsync(
         DiscardReason reason,
         ArchiveBacklog backlog,
+        ReplacedData replaced,
+        string? replacementSystem,
         CancellationToken cancellationToken
     ) =>
         StepRunner.RunAsync(context, "discarding the data directory", () =>
-            Task.FromResult(Discard(reason, backlog, cancellationToken))
+            Task.FromResult(Discard(reason, backlog, replaced, replacementSystem, cancellationToken))
         );
 
-    private string? Discard(DiscardReason reason, ArchiveBacklog backlog, CancellationToken cancellationToken)
+    private string? Discard(
+        DiscardReason reason,
+        ArchiveBacklog backlog,
+        ReplacedData replaced,
+        string? replacementSystem,
+        CancellationToken cancellationToken
+    )
     {
         if (!context.VerifyStopped())
         {
@@ -197,6 +206,11 @@ internal sealed class DataDirectoryManager(ServerContext context)
                 context.RewindMarker.Remove();
                 PgLog.FilesKept(context.Log, context.DataDirectory, method.Name);
                 return null;
+            }
+
+            if (_reader.Read() is not DataDirectory.Empty)
+            {
+                replaced.KeepIfPossible(GetExclusiveLinkedDirectories(), replacementSystem);
             }
         }
 
@@ -297,7 +311,7 @@ internal sealed class DataDirectoryManager(ServerContext context)
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             PgLog.StepFailed(context.Log, $"removing {directory}", e.Message);
-            new DataDirectoryMover(context.Log).MoveAside(directory, linkedDirectories);
+            new DataDirectoryMover(context).MoveAside(linkedDirectories);
         }
     }
 
@@ -305,7 +319,7 @@ internal sealed class DataDirectoryManager(ServerContext context)
     {
         if (Directory.Exists(context.DataDirectory))
         {
-            new DataDirectoryMover(context.Log).MoveAside(context.DataDirectory, GetExclusiveLinkedDirectories());
+            new DataDirectoryMover(context).MoveAside(GetExclusiveLinkedDirectories());
         }
     }
 
@@ -351,22 +365,9 @@ internal sealed class DataDirectoryManager(ServerContext context)
     /// Deletes the contents of a directory. The directory itself is kept, because it may be a mount point and the
     /// operator chose its owner and mode.
     /// </summary>
-    private static void ClearContents(string directory) =>
+    private void ClearContents(string directory) =>
         Delete(new DirectoryInfo(directory).EnumerateFileSystemInfos().Where(entry => entry.Name != "lost+found"));
 
-    /// <summary>Deletes files and directory trees, without following links.</summary>
-    public static void Delete(IEnumerable<FileSystemInfo> entries)
-    {
-        foreach (var entry in entries)
-        {
-            if (entry is DirectoryInfo { LinkTarget: null } subdirectory)
-            {
-                subdirectory.Delete(recursive: true);
-            }
-            else
-            {
-                entry.Delete();
-            }
-        }
-    }
+    private void Delete(IEnumerable<FileSystemInfo> entries) =>
+        UnusedData.Verify(context, context.DataDirectory).Delete(entries.Select(entry => entry.FullName));
 }

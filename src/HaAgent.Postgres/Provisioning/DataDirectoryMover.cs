@@ -1,55 +1,78 @@
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Runtime;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Postgres.Provisioning;
 
 /// <summary>
-/// Moves a data directory aside by renaming it to <c>NAME.failed</c>. This server's files in each linked <c>pg_wal</c>
-/// or tablespace directory are moved to a <c>.failed</c> sibling of that directory. If one move fails, all moves are
-/// undone.
+/// Moves the member's data aside, to a sibling of the data directory. This server's files in each linked <c>pg_wal</c>
+/// or tablespace directory are moved to a sibling of that directory. If one move fails, all moves are undone.
 /// </summary>
-internal sealed class DataDirectoryMover(ILogger log)
+/// <param name="suffix">What the name of each sibling adds to the name of its directory.</param>
+internal sealed class DataDirectoryMover(ServerContext context, string suffix = ".failed")
 {
     private readonly Stack<Action> _undo = new();
 
-    /// <summary>Moves the data directory and the linked files aside. An older <c>NAME.failed</c> is deleted.</summary>
+    /// <summary>Renames the data directory, and moves the linked files aside. An older sibling is deleted.</summary>
     /// <param name="linkedDirectories">
     /// The linked directories. Only their contents are moved, so the directories keep their owner and mode.
     /// </param>
     /// <exception cref="IOException">A move failed, and all earlier moves were undone.</exception>
-    public void MoveAside(string dataDirectory, List<LinkedDirectory> linkedDirectories)
+    public void MoveAside(List<LinkedDirectory> linkedDirectories)
     {
-        var destination = GetDestination(dataDirectory);
+        var (directory, destination) = (context.DataDirectory, GetDestination(context.DataDirectory));
+        var unused = UnusedData.Verify(context, directory, destination);
         try
         {
-            foreach (var linked in linkedDirectories)
-            {
-                MoveEntries(linked);
-            }
-
-            UnixFileSystem.DeleteDirectoryIfExists(destination);
+            linkedDirectories.ForEach(MoveEntries);
+            unused.Delete(destination);
             // Move the data directory last. Moving the files of a linked directory is more likely to fail, because that
             // directory may be a mount point.
-            Move(dataDirectory, destination);
+            Move(directory, destination);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            while (_undo.TryPop(out var undo))
-            {
-                undo();
-            }
-
+            Undo();
             throw new IOException(
-                $"{e.Message}. Nothing was moved. Move or remove {dataDirectory} manually, including the targets of its links",
+                $"{e.Message}. Nothing was moved. Move or remove {directory} manually, including the targets of its links",
                 e
             );
         }
 
+        RedirectLinks(destination, linkedDirectories);
+    }
+
+    /// <summary>Like <see cref="MoveAside"/>, but the emptied data directory keeps its place and attributes.</summary>
+    /// <param name="realPath">The data directory, with all symbolic links resolved.</param>
+    public void MoveContentsAside(string realPath, List<LinkedDirectory> linkedDirectories)
+    {
+        try
+        {
+            linkedDirectories.ForEach(MoveEntries);
+            MoveEntries(new(context.DataDirectory, realPath, Prefix: ""));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            Undo();
+            throw;
+        }
+
+        RedirectLinks(GetDestination(realPath), linkedDirectories);
+    }
+
+    private void Undo()
+    {
+        while (_undo.TryPop(out var undo))
+        {
+            undo();
+        }
+    }
+
+    /// <summary>Points the links at the moved files, because the next data may use the original directories.</summary>
+    private void RedirectLinks(string destination, List<LinkedDirectory> linkedDirectories)
+    {
         foreach (var linked in linkedDirectories)
         {
-            // Point the link at the moved contents, because the next cluster may use the original directory.
-            var link = Path.Combine(destination, Path.GetRelativePath(dataDirectory, linked.Link));
+            var link = Path.Combine(destination, Path.GetRelativePath(context.DataDirectory, linked.Link));
             // An interrupted removal may already have deleted the link.
             if (new FileInfo(link).LinkTarget is not null)
             {
@@ -57,13 +80,13 @@ internal sealed class DataDirectoryMover(ILogger log)
                 Directory.CreateSymbolicLink(link, GetDestination(linked.Target));
             }
 
-            PgLog.MovedAside(log, linked.Target, GetDestination(linked.Target));
+            PgLog.MovedAside(context.Log, linked.Target, GetDestination(linked.Target));
         }
 
-        PgLog.MovedAside(log, dataDirectory, destination);
+        PgLog.MovedAside(context.Log, context.DataDirectory, destination);
     }
 
-    private static string GetDestination(string directory) => directory + ".failed";
+    private string GetDestination(string directory) => directory + suffix;
 
     private void MoveEntries(LinkedDirectory linked)
     {
@@ -80,7 +103,7 @@ internal sealed class DataDirectoryMover(ILogger log)
             // older move and is deleted.
             if (entries.Exists(entry => Path.Exists(Path.Combine(destination, entry.Name))))
             {
-                UnixFileSystem.DeleteDirectoryIfExists(destination);
+                UnusedData.Verify(context, destination).Delete(destination);
             }
 
             if (!Directory.Exists(destination))
@@ -94,10 +117,13 @@ internal sealed class DataDirectoryMover(ILogger log)
             throw new IOException($"{linked.Target} could not be moved aside to {destination} ({e.Message})", e);
         }
 
-        foreach (var entry in entries)
+        // While the control file is in place, the next agent recognizes an interrupted removal.
+        foreach (var entry in entries.OrderBy(entry => entry.Name == "global"))
         {
             Move(entry.FullName, Path.Combine(destination, entry.Name));
         }
+
+        Array.ForEach([Path.GetDirectoryName(destination)!, destination, linked.Target], UnixFileSystem.FsyncDirectory);
     }
 
     /// <summary>Renames without copying, and therefore fails across file systems.</summary>

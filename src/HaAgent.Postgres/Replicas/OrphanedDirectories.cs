@@ -99,7 +99,8 @@ internal sealed class OrphanedDirectories(ServerContext context, ArchiveBacklog 
         UnixFileSystem.FsyncDirectory(Path.GetDirectoryName(destination)!);
 
         // The markers go last. Without them, an interrupted removal would leave segments that appear unarchived.
-        DataDirectoryManager.Delete(directory.GetOwnEntries().OrderBy(entry => entry is DirectoryInfo));
+        var entries = directory.GetOwnEntries().OrderBy(entry => entry is DirectoryInfo);
+        UnusedData.Verify(context, directory.Target).Delete(entries.Select(entry => entry.FullName));
         PgLog.MovedAside(context.Log, directory.Target, destination);
         return true;
     }

@@ -14,7 +14,8 @@ namespace HaAgent.Postgres.Replicas;
 internal sealed class ReplicaCreator(
     ServerContext context,
     DataDirectoryManager directoryManager,
-    ArchiveBacklog backlog
+    ArchiveBacklog backlog,
+    ReplacedData replaced
 )
 {
     private readonly PgBaseBackup _baseBackup = new(context, directoryManager);
@@ -59,7 +60,7 @@ internal sealed class ReplicaCreator(
         foreach (var method in methods)
         {
             var hasExistingFiles = method.KeepsData && Directory.Exists(Path.Combine(context.DataDirectory, "base"));
-            var problem = await StepRunner.TryAsync(() =>
+            var problem = await replaced.MakeRoomForAsync(plan.SystemIdentifier, () =>
                 _progress.RunAsync(
                     token => RunMethodAsync(method, address, plan.SystemIdentifier, token),
                     hasExistingFiles,

@@ -5,6 +5,7 @@ using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Reconfiguration;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Sql;
 using HaAgent.Postgres.Versions;
@@ -24,6 +25,7 @@ namespace HaAgent.Postgres.Rewind;
 internal sealed class PgRewind(
     ServerContext context,
     ArchiveBacklog backlog,
+    ConfigurationApplier applier,
     Func<DivergenceFacts, CancellationToken, Task<StepResult>> saveDivergedWal
 )
 {
@@ -86,11 +88,6 @@ internal sealed class PgRewind(
             return Report(RewindOutcome.NotStarted, layoutProblem);
         }
 
-        if (await CheckPrerequisitesAsync(cancellationToken) is { } failure)
-        {
-            return Report(RewindOutcome.NotPossible, failure);
-        }
-
         if (context.RewindMarker.Exists)
         {
             return Report(
@@ -99,19 +96,37 @@ internal sealed class PgRewind(
             );
         }
 
+        if (await CheckPrerequisitesAsync(cancellationToken) is { } failure)
+        {
+            return failure;
+        }
+
         // The options of the tools depend on the version, which is not known yet if the agent has never started the
         // server.
         await context.Binary.GetInfoAsync(cancellationToken);
         var control = await context.ControlData.ReadFactsAsync(cancellationToken);
-        if (!HasReliableTimeline(control) && await _recovery.RunAsync(cancellationToken) is { } problem)
+        return HasReliableTimeline(control) ? null : await RecoverAsync(cancellationToken);
+    }
+
+    /// <summary>A failed rewind can cause the data's removal, so only evidence of damage counts as one.</summary>
+    private async Task<RewindResult?> RecoverAsync(CancellationToken cancellationToken)
+    {
+        if (await _recovery.RunAsync(cancellationToken) is not { } problem)
         {
-            return Report(
-                IsDiskNearlyFull() ? RewindOutcome.NotStarted : RewindOutcome.Failed,
-                $"crash recovery before the rewind: {problem}"
-            );
+            return null;
         }
 
-        return null;
+        var detail = $"crash recovery before the rewind: {problem}";
+        if (ToolMessages.ShowsDamagedData(problem))
+        {
+            return Report(RewindOutcome.Failed, detail);
+        }
+
+        // The cause may be a parameter, and nothing else writes the operator's correction while the server is stopped.
+        // As before a start in recovery, the unarchived WAL is taken over before standby.signal is written.
+        backlog.KeepIfFormerPrimary();
+        await applier.RunAsync(new(IsPrimary: false, Follow: null, Force: false), cancellationToken);
+        return Report(RewindOutcome.NotStarted, detail);
     }
 
     private async Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken)
@@ -184,6 +199,12 @@ internal sealed class PgRewind(
             return Report(wasUnnecessary ? RewindOutcome.NotNeeded : RewindOutcome.Done, "");
         }
 
+        if (ToolMessages.HasFailedToLoad(result))
+        {
+            context.RewindMarker.Remove();
+            return Report(RewindOutcome.Unavailable, $"pg_rewind: {result.ErrorSummary}");
+        }
+
         if (!ToolMessages.HasChangedNothing(result))
         {
             return Report(
@@ -219,21 +240,6 @@ internal sealed class PgRewind(
         }
     }
 
-    /// <summary>
-    /// Returns whether the data directory or <c>pg_wal</c> has room for fewer than two WAL segments of the default
-    /// size.
-    /// </summary>
-    /// <remarks>
-    /// Crash recovery needs space for new WAL segments. If it failed on such a disk, it may succeed after space has
-    /// been freed.
-    /// </remarks>
-    private bool IsDiskNearlyFull()
-    {
-        const long TwoWalSegmentsBytes = 32 << 20;
-        string[] directories = [context.DataDirectory, Path.Combine(context.DataDirectory, "pg_wal")];
-        return directories.Any(directory => new DriveInfo(directory).AvailableFreeSpace < TwoWalSegmentsBytes);
-    }
-
     /// <summary>Returns whether pg_rewind can read the server's final LSN and timeline from the control file.</summary>
     /// <remarks>
     /// Before version 16, pg_rewind reads only the timeline of the last checkpoint. If the server switched timelines
@@ -248,18 +254,18 @@ internal sealed class PgRewind(
         };
 
     /// <summary>Returns why a rewind cannot work at all, or null.</summary>
-    private async Task<string?> CheckPrerequisitesAsync(CancellationToken cancellationToken)
+    private async Task<RewindResult?> CheckPrerequisitesAsync(CancellationToken cancellationToken)
     {
         var tool = context.Configuration.GetToolPath("pg_rewind");
         if (!ExecutableLocator.IsExecutable(tool))
         {
-            return $"{tool} does not exist. Check postgresql.bin_dir";
+            return Report(RewindOutcome.Unavailable, $"{tool} does not exist. Check postgresql.bin_dir");
         }
 
         var control = await context.ControlData.ReadFactsAsync(cancellationToken);
         if (control is null)
         {
-            return "the local control file cannot be read";
+            return Report(RewindOutcome.Unavailable, "the local control file cannot be read");
         }
 
         if (
@@ -267,13 +273,19 @@ internal sealed class PgRewind(
             && !WalEndReader.Read(context.DataDirectory, control.SystemIdentifier).Lsn.IsKnown
         )
         {
-            return "the data directory is a restored backup without WAL. "
-                + "Restore a backup from before the divergence, or reinitialize the member";
+            return Report(
+                RewindOutcome.NotPossible,
+                "the data directory is a restored backup without WAL. "
+                    + "Restore a backup from before the divergence, or reinitialize the member"
+            );
         }
 
         return control.HasChecksumsOrWalLogHints
             ? null
-            : "neither wal_log_hints nor data checksums were on when this server last ran";
+            : Report(
+                RewindOutcome.Unavailable,
+                "neither wal_log_hints nor data checksums were on when this server last ran"
+            );
     }
 
     /// <summary>
@@ -388,7 +400,7 @@ internal sealed class PgRewind(
         {
             PgLog.StepFailed(context.Log, "rewind", $"{detail}. It will be retried");
         }
-        else if (outcome is RewindOutcome.Failed or RewindOutcome.Interrupted or RewindOutcome.NotPossible)
+        else if (outcome is not (RewindOutcome.Done or RewindOutcome.NotNeeded))
         {
             PgLog.StepFailed(context.Log, "rewind", detail);
         }

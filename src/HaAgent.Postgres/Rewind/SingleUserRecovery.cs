@@ -52,6 +52,8 @@ internal sealed class SingleUserRecovery(ServerContext context)
             "archive_mode=off",
             "-c",
             "wal_keep_size=2147483647",
+            "-c",
+            "lc_messages=C",
             "template1",
         ]);
         var command = new Command(context.Configuration.GetToolPath("postgres"), arguments)

@@ -97,6 +97,13 @@ internal static partial class PgLog
     public static partial void MovedAside(ILogger logger, string dataDirectory, string target);
 
     [LoggerMessage(
+        EventId = 4043,
+        Level = LogLevel.Warning,
+        Message = "The old data cannot be kept during the rebuild: {Reason}"
+    )]
+    public static partial void OldDataNotKept(ILogger logger, string reason);
+
+    [LoggerMessage(
         EventId = 4014,
         Level = LogLevel.Warning,
         Message = "Removed the contents of {DataDirectory}: {Reason}"

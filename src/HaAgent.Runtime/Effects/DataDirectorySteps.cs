@@ -184,7 +184,9 @@ internal sealed class DataDirectorySteps(
             }
         }
 
-        return JobResult.From(await data.DiscardDataDirectoryAsync(discard.Reason, cancellationToken));
+        return JobResult.From(
+            await data.DiscardDataDirectoryAsync(discard.Reason, cancellationToken, systemIdentifier)
+        );
     }
 
     private static bool IsLeaderPrimaryOfCluster(DivergenceFacts facts, string systemIdentifier) =>

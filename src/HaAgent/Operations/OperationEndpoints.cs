@@ -53,7 +53,12 @@ internal sealed class OperationEndpoints(OperationService service, FeatureContex
 
     private Task<HttpReply> ApproveAsync(HttpRequest request)
     {
-        Authorize(request);
+        // If the DCS is trusted, an approval permits only what POST /reinitialize does, under the same access rules.
+        if (!service.TrustsDcs)
+        {
+            Authorize(request);
+        }
+
         service.Approve(ReadBody(request, OperationJson.Default.ClusterOperation));
         return Task.FromResult(HttpReply.Text(200, "Approved"));
     }
@@ -164,7 +169,13 @@ internal sealed class OperationEndpoints(OperationService service, FeatureContex
             Origin = request.GetOrigin(),
             IsAfterDcsRollback = agent.Status.Latest?.IsDcsRolledBack == true,
         };
-        return await service.Runners[operation.Slot].WriteAsync(cluster, operation, request.GetStoppingToken()) switch
+        var outcome = await service.Runners[operation.Slot].WriteAsync(cluster, operation, request.GetStoppingToken());
+        if (outcome == WriteOutcome.Written)
+        {
+            await service.ForwardApprovalAsync(cluster, operation);
+        }
+
+        return outcome switch
         {
             WriteOutcome.Written => HttpReply.Ok(operation, OperationJson.Default.ClusterOperation),
             WriteOutcome.Conflict => HttpReply.Text(409, "The operation has changed in the meantime. Try again"),

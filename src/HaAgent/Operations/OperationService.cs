@@ -1,3 +1,4 @@
+using System.Text.Json;
 using HaAgent.Checks;
 using HaAgent.Configuration.Options;
 using HaAgent.Features;
@@ -23,9 +24,11 @@ namespace HaAgent.Operations;
 internal sealed partial class OperationService : BackgroundService, IOperationHost
 {
     private static readonly TimeSpan ScheduleInterval = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan ApprovalTimeout = TimeSpan.FromSeconds(3);
 
     private readonly FeatureContext _agent;
     private readonly CheckRunner _checks;
+    private readonly HttpPeerClient _peers;
     private readonly LocalMember _member;
     private readonly BackupSchedule _schedule = new();
     private readonly ILogger _logger;
@@ -36,7 +39,7 @@ internal sealed partial class OperationService : BackgroundService, IOperationHo
 
     public OperationService(FeatureContext agent, RequestQueue requests, CheckRunner checks, HttpPeerClient peers)
     {
-        (_agent, _checks, Peers) = (agent, checks, peers);
+        (_agent, _checks, _peers) = (agent, checks, peers);
         _member = new LocalMember(agent.Status, requests, agent.Postgres, agent.Dcs, agent.Settings, agent.Clock);
         _logger = agent.Log.CreateLogger("HaAgent.Operations");
         Runners = Enum.GetValues<OperationSlot>()
@@ -49,7 +52,7 @@ internal sealed partial class OperationService : BackgroundService, IOperationHo
 
     public IReadOnlyDictionary<OperationSlot, OperationRunner> Runners { get; }
 
-    public IPeers Peers { get; }
+    public IPeers Peers => _peers;
 
     /// <summary>The local configuration as of the last reload.</summary>
     private AgentOptions Options => _checks.Options;
@@ -58,19 +61,37 @@ internal sealed partial class OperationService : BackgroundService, IOperationHo
 
     public LocalOperations Local => _agent.Postgres.GetOperations(Options.Local.Root);
 
-    private bool TrustsDcs => CommandPolicy.Read(Options.Local.Root).AllowsFromDcs;
+    public bool TrustsDcs => CommandPolicy.Read(Options.Local.Root).AllowsFromDcs;
 
     public IStepTools OpenTools(ClusterOperation operation) => Local.OpenTools(operation);
 
-    public bool IsApproved(ClusterOperation operation) => TrustsDcs || Local.IsApproved(operation);
+    public bool IsApproved(ClusterOperation operation) => TrustsDcs || IsApprovedDirectly(operation);
+
+    public bool IsApprovedDirectly(ClusterOperation operation) => Local.IsApproved(operation);
 
     /// <inheritdoc cref="LocalOperations.Approve"/>
     public void Approve(ClusterOperation operation)
     {
-        if (!TrustsDcs)
+        if (!TrustsDcs || operation.IsCutover)
         {
             Local.Approve(operation);
         }
+    }
+
+    /// <summary>Approves a client's restore or upgrade on all members, unless the client must do that itself.</summary>
+    /// <remarks>Failures are ignored: a member that needs the approval reports that it is missing.</remarks>
+    public async Task ForwardApprovalAsync(ClusterState cluster, ClusterOperation operation)
+    {
+        if (!TrustsDcs || operation is not { IsCutover: true, IsAborted: false })
+        {
+            return;
+        }
+
+        var body = JsonSerializer.Serialize(operation, OperationJson.Default.ClusterOperation);
+        var members = cluster.Members.Where(member => member.RunsHaAgent);
+        await Task.WhenAll(
+            members.Select(member => _peers.PostAsync(member, "approve-operation", body, ApprovalTimeout))
+        );
     }
 
     public void RevokeApproval(OperationSlot slot) => Local.RevokeApproval(slot);

@@ -116,8 +116,11 @@ internal sealed class FakeRunningPrimary(TimeProvider clock) : IPostgresServer
 
     public Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken) => throw Unexpected();
 
-    public Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken cancellationToken) =>
-        throw Unexpected();
+    public Task<StepResult> DiscardDataDirectoryAsync(
+        DiscardReason reason,
+        CancellationToken cancellationToken,
+        string? replacementSystem = null
+    ) => throw Unexpected();
 
     public Task<StepResult> SetSyncStandbyNamesAsync(string names, CancellationToken cancellationToken) =>
         throw Unexpected();

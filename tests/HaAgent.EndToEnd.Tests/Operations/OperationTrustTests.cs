@@ -44,6 +44,69 @@ public class OperationTrustTests : OperationsTestBase
     }
 
     [Fact]
+    public async Task ForgedLeader_ReplacesTheDataOnlyWhenAClientApproves()
+    {
+        var node = await StartAsync(DefaultCluster with { Nodes = 1 });
+        var foreign = await StartAsync(DefaultCluster with { Nodes = 1, Names = ["x"] });
+        await node.QueryAsync("CREATE TABLE t AS SELECT 1");
+        var table = Path.Join(node.DataDirectory, await node.QueryAsync("SELECT pg_relation_filepath('t')"));
+        var system = await foreign.QueryAsync("SELECT system_identifier::text FROM pg_control_system()");
+        var url = $"postgres://127.0.0.1:{await foreign.QueryAsync("SHOW port")}/postgres";
+        await node.StopAsync(LongTimeout);
+        string[] actions = ["check_target", "recover", "stop_cluster", "end_recovery", "commit", "start_primary"];
+        var steps = actions.Select(action =>
+            $$$"""{"step": {"action": "{{{action}}}", "member": "x"}, "outcome": {}}"""
+        );
+        var records = new Dictionary<string, string>
+        {
+            ["initialize"] = system!,
+            ["leader"] = "x",
+            ["members/x"] = $$"""{"conn_url": "{{url}}", "state": "running", "role": "primary", "timeline": 1}""",
+            ["haagent/state"] = $$"""
+                {
+                  "drained": [], "old_data_on": [], "revoked": [], "revision": 9000000000000,
+                  "generation": {"number": 9, "leader": "x", "system_identifier": "{{system}}", "timeline": 1}
+                }
+                """,
+            ["haagent/operation"] = $$"""
+                {
+                  "last": {
+                    "request": {"kind": "restore", "member": "x", "target": {"end": true}, "skip_inspection": true},
+                    "started_at": "{{DateTimeOffset.UtcNow:O}}", "members": ["x", "a"], "state": "running",
+                    "generation": 9, "finished": [{{string.Join(',', steps)}}]
+                  }
+                }
+                """,
+        };
+        await Task.WhenAll(
+            records.Select(each => Cluster.Dcs.WriteAsync($"/service/{Cluster.Scope}/{each.Key}", each.Value))
+        );
+
+        node.Start();
+
+        await Eventually.HoldsAsync("the rebuild is refused", LongTimeout, () =>
+            node.ReadAgentLog().Any(line => line.Contains("the data directory is kept", StringComparison.Ordinal))
+        );
+        Assert.True(File.Exists(table));
+        var operation = Json(records["haagent/operation"])["last"]!.DeepClone().AsObject();
+        await node.Rest.PostAsync("/approve-operation", operation);
+        await Eventually.HoldsAsync("the data is replaced", LongTimeout, () => !File.Exists(table));
+    }
+
+    [Fact]
+    public async Task RequestToOneMember_ApprovesARestoreOnAll()
+    {
+        var leader = await StartAsync(DefaultCluster with { Nodes = 2 }, new());
+        await RunAsync("backup create --force");
+
+        await leader.Rest.PostAsync("/operation", Json("""{"kind": "restore", "target": {"end": true}}"""));
+
+        await WaitForStepAsync("inspect");
+        Assert.All(Cluster.Nodes, node => Assert.True(File.Exists($"{node.DataDirectory}.haagent-approved-runbook")));
+        await RunAsync("operation abort --force");
+    }
+
+    [Fact]
     public async Task OnlyTheOperatorStartsARestore_WhenCommandsFromTheDcsAreOff()
     {
         var leader = await StartAsync(

@@ -56,17 +56,16 @@ public class InterruptedRewindTests
         );
     }
 
-    [Fact]
-    public async Task KeepsDirectoryUsable_WhenToolFailedBeforeCopying()
+    [Theory]
+    [InlineData("error: could not find previous WAL record", 1, RewindOutcome.Failed)]
+    [InlineData("error while loading shared libraries: libpq.so.5", 127, RewindOutcome.Unavailable)]
+    public async Task KeepsDirectoryUsable_WhenToolFailedBeforeCopying(string error, int code, RewindOutcome outcome)
     {
         await using var a = await TestServer.StartPrimaryAsync();
         await using var b = await a.StartReplicaAsync("b");
         await b.StopAsync();
-        await using var c = await OpenWithFakeRewindAsync(
-            b,
-            "echo 'pg_rewind: error: could not find previous WAL record' >&2; exit 1"
-        );
-        Assert.Equal(RewindOutcome.Failed, (await c.Server.RewindAsync(a.Upstream, TestServer.Cancellation)).Outcome);
+        await using var c = await OpenWithFakeRewindAsync(b, $"echo 'pg_rewind: {error}' >&2; exit {code}");
+        Assert.Equal(outcome, (await c.Server.RewindAsync(a.Upstream, TestServer.Cancellation)).Outcome);
         Assert.Equal(
             RewindOutcome.NotNeeded,
             (await b.Server.RewindAsync(a.Upstream, TestServer.Cancellation)).Outcome

@@ -112,6 +112,31 @@ public class RewindPreparationTests
         Assert.Equal(RewindOutcome.Done, (await a.Server.RewindAsync(b.Upstream, TestServer.Cancellation)).Outcome);
     }
 
+    [Theory]
+    [InlineData("huge_pages = on\nshared_buffers = 4TB")]
+    [InlineData("max_wal_size = invalid")]
+    [Slow]
+    public async Task RetriesWithCurrentSettings_WhenCrashRecoveryCannotStart(string settings)
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await a.StopAsync(StopMode.Immediate);
+        var file = Path.Combine(a.Options.DataDirectory, "postgresql.conf");
+        await File.AppendAllLinesAsync(file, [settings], TestServer.Cancellation);
+
+        Assert.Equal(RewindOutcome.NotStarted, (await a.Server.PrepareRewindAsync(TestServer.Cancellation))?.Outcome);
+        Assert.Null(await a.Server.PrepareRewindAsync(TestServer.Cancellation));
+    }
+
+    [Fact]
+    public async Task Fails_WhenCrashRecoveryFindsDamage()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await a.StopAsync(StopMode.Immediate);
+        Array.ForEach(Directory.GetFiles(Path.Combine(a.Options.DataDirectory, "pg_wal")), File.Delete);
+
+        Assert.Equal(RewindOutcome.Failed, (await a.Server.PrepareRewindAsync(TestServer.Cancellation))?.Outcome);
+    }
+
     private static async Task<string> WriteAsync(TestServer server, string name, UnixFileMode mode)
     {
         var path = Path.Combine(server.Options.DataDirectory, name);

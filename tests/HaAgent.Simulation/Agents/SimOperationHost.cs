@@ -23,6 +23,8 @@ internal sealed class SimOperationHost(
 
     public bool IsApproved(ClusterOperation operation) => true;
 
+    public bool IsApprovedDirectly(ClusterOperation operation) => true;
+
     public void RevokeApproval(OperationSlot slot) { }
 
     public Task CheckStartAsync() => Task.CompletedTask;

@@ -349,7 +349,11 @@ internal sealed class SimPostgresAdapter : IPostgresServer
     public Task<string?> SelectProgramsAsync(Upstream source, CancellationToken cancellationToken) =>
         Task.FromResult<string?>(null);
 
-    public Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken cancellationToken) =>
+    public Task<StepResult> DiscardDataDirectoryAsync(
+        DiscardReason reason,
+        CancellationToken cancellationToken,
+        string? replacementSystem = null
+    ) =>
         RunStepAsync(() =>
             _rejoinJobs.SaveUnarchivedWal() is { } problem
                 ? Task.FromResult<string?>(problem)

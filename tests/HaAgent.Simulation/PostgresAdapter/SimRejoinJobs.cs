@@ -220,7 +220,7 @@ internal sealed class SimRejoinJobs(
 
         if (await ReadControlAsync().ConfigureAwait(false) is not { } control)
         {
-            return new(RewindOutcome.NotPossible, "the local control file cannot be read");
+            return new(RewindOutcome.Unavailable, "the local control file cannot be read");
         }
 
         if (Directory.IsPartiallyRewound)

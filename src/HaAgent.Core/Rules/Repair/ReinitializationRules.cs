@@ -52,7 +52,9 @@ internal static class ReinitializationRules
             return null;
         }
 
-        var job = new JobSpec.Discard(DiscardReason.Requested, primary, view.Cluster?.Initialize ?? "");
+        var job = view.State.Procedure is Reinitialization { RequiresSameSystem: true }
+            ? new JobSpec.Discard(DiscardReason.Requested, primary)
+            : new JobSpec.Discard(DiscardReason.Requested, primary, view.Cluster?.Initialize ?? "");
         return RepairRules.WaitForOtherPrimary(view, primary)
             ?? JobDecisions.StartRepair(
                 view,

@@ -13,7 +13,8 @@ namespace HaAgent.Core.Rules.Requests;
 /// <param name="FromLeader">
 /// True to copy from the leader with pg_basebackup, regardless of <c>clonefrom</c> tags and the configured methods.
 /// </param>
-public sealed record Reinitialization(bool FromLeader) : Procedure
+/// <param name="RequiresSameSystem">Whether the leader must have the system identifier of the local data.</param>
+public sealed record Reinitialization(bool FromLeader, bool RequiresSameSystem = false) : Procedure
 {
     public override string Label => JobSpec.Reinitialize;
 

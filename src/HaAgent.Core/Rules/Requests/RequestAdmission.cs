@@ -60,7 +60,7 @@ internal static class RequestAdmission
                 (RequestOutcome.Done, "scheduled restart deleted")
             ),
             OperatorRequest.Reinitialize reinitialize => new RequestPlan.Apply(
-                new ProcedureStarted(new Reinitialization(reinitialize.FromLeader)),
+                new ProcedureStarted(new Reinitialization(reinitialize.FromLeader, reinitialize.RequiresSameSystem)),
                 (RequestOutcome.Done, "reinitialize started")
             ),
 

@@ -45,7 +45,9 @@ public abstract record OperatorRequest
     /// <summary><c>POST /reinitialize</c>.</summary>
     /// <param name="Force">Whether to cancel a running job if it can be canceled.</param>
     /// <param name="FromLeader">Whether to take the base backup from the leader only.</param>
-    public sealed record Reinitialize(bool Force, bool FromLeader) : OperatorRequest("a reinitialization");
+    /// <param name="RequiresSameSystem">Whether the leader must have the system identifier of the local data.</param>
+    public sealed record Reinitialize(bool Force, bool FromLeader, bool RequiresSameSystem = false)
+        : OperatorRequest("a reinitialization");
 
     /// <summary>
     /// <c>POST /failsafe</c>: a leader without DCS access asks this node not to become leader for the given time.

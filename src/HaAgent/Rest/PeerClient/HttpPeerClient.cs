@@ -148,6 +148,10 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
         };
     }
 
+    /// <summary>Posts JSON to a path without the leading slash. Network errors are not thrown.</summary>
+    public Task<MemberReply> PostAsync(Member member, string path, string body, TimeSpan timeout) =>
+        _client.SendAsync(member, new(HttpMethod.Post, path, timeout, body), CancellationToken.None);
+
     public void Dispose() => _client.Dispose();
 
     private static PeerFailure ToPeerFailure(MemberFailure failure) =>
