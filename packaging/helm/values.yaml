@@ -53,6 +53,10 @@ localConfig: {}
 # The section [global] of pgbackrest.conf. If it is not empty, the WAL is archived.
 pgbackrest: {}
 
+# With pgbackrest, when to test a restore, as a cron expression in UTC; "" for never. The test needs room for a second
+# copy of the data, on the data volume or in localConfig.haagent.backup.scratch_dir.
+restoreTestSchedule: "0 5 * * SUN"
+
 # Creates the cluster from the backup of another one, whose repository is only read.
 copyFrom: {}
 #  cluster: production

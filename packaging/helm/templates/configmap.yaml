@@ -4,6 +4,11 @@
 {{- /* The backup contains the settings of its source. */}}
 {{- $dynamic = mergeOverwrite (dict "postgresql" (dict "parameters" (dict "archive_mode" "off" "archive_command" ""))) $dynamic }}
 {{- end }}
+{{- /* Running members that take no commands from the DCS would reject a new schedule, and so fail the upgrade. */}}
+{{- $takesCommands := dig "haagent" "commands_from_dcs" true .Values.localConfig | toString | lower }}
+{{- if and .Values.pgbackrest .Values.restoreTestSchedule (has $takesCommands (list "true" "on" "yes" "1")) }}
+{{- $dynamic = mergeOverwrite (dict "haagent" (dict "backup_schedule" (dict "verify" .Values.restoreTestSchedule))) $dynamic }}
+{{- end }}
 {{- include "haagent.prependOwnLogins" (list . $dynamic) }}
 {{- $config = mergeOverwrite $config (dict "bootstrap" (dict "dcs" (deepCopy $dynamic))) .Values.localConfig }}
 {{- include "haagent.prependOwnLogins" (list . $config) }}

@@ -227,6 +227,7 @@ public sealed class AnsibleFirstMonthTests : IAsyncDisposable
                 psql "host=10.0.0.4 port=5002 user=pgbouncer_auth dbname=app sslcert=$pem sslkey=$pem" 2>&1 |
                   grep 'certificate authentication failed'
                 PATRONI_CTL_USERNAME=operator PATRONI_CTL_PASSWORD=$(cat operator) haagentctl reload --force 2>&1 | grep 401
+                haagentctl show-config | grep 'verify: .*SUN'
                 haagentctl backup verify --force
                 """
             );

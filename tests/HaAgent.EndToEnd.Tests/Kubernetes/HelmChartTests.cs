@@ -20,6 +20,12 @@ public sealed class HelmChartTests(KubernetesCluster cluster)
             fails render --set copyFrom.cluster=a,copyFrom.pgbackrest.repo1-path=/r,pgbackrest.repo2-path=/r
             render --set copyFrom.cluster=a,copyFrom.pgbackrest.repo1-path=/r,pgbackrest.repo2-path=/r2 >/dev/null
             fails render --set copyFrom.cluster=a,copyFrom.claimName=c --set={copyFrom.,}pgbackrest.repo2-path=/r
+            prints 'verify: 0 5' render --set pgbackrest.repo1-path=/r
+            prints 'verify: 0 7' render --set 'pgbackrest.repo1-path=/r,dynamicConfig.haagent.backup_schedule.verify=0 7 * * *'
+            for value in restoreTestSchedule= localConfig.haagent.commands_from_dcs=false; do
+              render --set pgbackrest.repo1-path=/r --set $value >rendered
+              fails grep backup_schedule rendered
+            done
             fails render --set dynamicConfig.standby_cluster.host=other
             prints '"requests":{"cpu":"100m","memory":"8Gi"}' render --set resources.limits.memory=8Gi
             fails deploy --set replica=3
@@ -162,6 +168,7 @@ public sealed class HelmChartTests(KubernetesCluster cluster)
         await release.RunAsync(
             """
             ctl events | grep leader_change
+            ctl show-config | grep 'verify: .*SUN'
             ctl backup verify --force
             ctl doctor || (($? == 1))
             time=$(sql 'SELECT now()')

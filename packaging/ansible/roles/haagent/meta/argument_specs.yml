@@ -111,7 +111,8 @@ argument_specs:
           schedule:
             description: >-
               Cron expressions in UTC for C(full), C(diff), C(incr) and C(verify). The default is a full backup on
-              Sundays and an incremental one on the other days, at 02:00.
+              Sundays and an incremental one on the other days, at 02:00. The restore test runs on Sundays at 05:00
+              unless C(verify) is set. An empty value turns it off.
             type: dict
       haagent_copy_from:
         description: Creates the cluster from the backup of another one, whose repository is only read.
