@@ -100,9 +100,13 @@ internal static class UnixFileSystem
     }
 
     /// <summary>Returns the owner and permission bits, or null if the path does not exist or is inaccessible.</summary>
-    public static (uint Owner, UnixFileMode Mode)? Stat(string path)
+    public static (uint Owner, UnixFileMode Mode)? Stat(string path, bool followsLink = true)
     {
-        if (Libc.statx(Libc.AT_FDCWD, path, 0, Libc.STATX_TYPE | Libc.STATX_MODE | Libc.STATX_UID, out var status) != 0)
+        var flags = followsLink ? 0 : Libc.AT_SYMLINK_NOFOLLOW;
+        if (
+            Libc.statx(Libc.AT_FDCWD, path, flags, Libc.STATX_TYPE | Libc.STATX_MODE | Libc.STATX_UID, out var status)
+            != 0
+        )
         {
             return null;
         }

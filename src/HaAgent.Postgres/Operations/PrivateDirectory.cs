@@ -10,7 +10,7 @@ internal static class PrivateDirectory
     /// <summary>Returns whether the path is no link, belongs to this user, and is not writable by everyone.</summary>
     public static bool IsOwn(string path) =>
         new DirectoryInfo(path) is { Exists: true, LinkTarget: null }
-        && UnixFileSystem.Stat(path) is var (owner, mode)
+        && UnixFileSystem.Stat(path, followsLink: false) is var (owner, mode)
         && owner == UnixFileSystem.CurrentUserId
         && !mode.HasFlag(UnixFileMode.OtherWrite);
 
@@ -21,6 +21,12 @@ internal static class PrivateDirectory
         if (!IsOwn(path))
         {
             throw new StepFailedException($"{path} is a link, or another user can write to it; remove it");
+        }
+
+        // This is no reason to fail, because Kubernetes adds the permission when it applies a Pod's fsGroup.
+        if (File.GetUnixFileMode(path) is var mode && mode.HasFlag(UnixFileMode.GroupWrite))
+        {
+            File.SetUnixFileMode(path, mode & ~UnixFileMode.GroupWrite);
         }
     }
 }

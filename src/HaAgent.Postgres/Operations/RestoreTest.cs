@@ -48,15 +48,7 @@ public sealed class RestoreTest
             throw new StepFailedException("there is no backup; run haagentctl backup create");
         }
 
-        // Without the sticky bit, another user could put a directory of their own in place of the test's.
-        var mode = UnixFileSystem.Stat(_parent)?.Mode & (UnixFileMode.OtherWrite | UnixFileMode.StickyBit);
-        if (mode == UnixFileMode.OtherWrite && _parent != Path.GetDirectoryName(_context.DataDirectory))
-        {
-            throw new StepFailedException(
-                $"every user can replace the files in {_parent}; run chmod +t on it, or change haagent.backup.scratch_dir"
-            );
-        }
-
+        RequireTrustedParent();
         DiskSpace.Require(latest.Bytes, SpaceRemedy, _root);
         return latest;
     }
@@ -69,6 +61,7 @@ public sealed class RestoreTest
         try
         {
             PrivateDirectory.Create(_root);
+            RequireTrustedParent(); // Another user may have created a missing parent first.
             UnixFileSystem.CreatePrivateDirectories(_server.Data);
             await _tool.RestoreAsync(_server.Data, latest, tablespaces: [], cancellationToken);
             await RecoverAsync(restorePoint, cancellationToken);
@@ -83,13 +76,29 @@ public sealed class RestoreTest
     /// <summary>Stops and removes what a test has left, including that of a previous agent.</summary>
     public async Task CleanUpAsync()
     {
-        var roots = UnixFileSystem.IsReadable(_parent) ? Directory.GetDirectories(_parent, $"{_prefix}*") : [_root];
+        // Elsewhere, another user could give any directory of this user the name of a test.
+        var canSearch = UnixFileSystem.IsReadable(_parent) && FindProblemOfParent() is null;
+        var roots = canSearch ? Directory.GetDirectories(_parent, $"{_prefix}*") : [_root];
         foreach (var root in roots.Where(PrivateDirectory.IsOwn))
         {
             var server = new PrivateServer(_context, Path.Join(root, "data"));
             await server.RemoveAsync();
             RestoredServer.PermitLinks(server.Data);
             UnusedData.Verify(_context, server.Data).Delete(root);
+        }
+    }
+
+    private string? FindProblemOfParent()
+    {
+        var isInPod = Environment.GetEnvironmentVariable("KUBERNETES_SERVICE_HOST") is not null;
+        return new PathTrust(_context.DataDirectory, isInPod).FindProblem(_parent);
+    }
+
+    private void RequireTrustedParent()
+    {
+        if (FindProblemOfParent() is { } problem)
+        {
+            throw new StepFailedException($"{problem}, or change haagent.backup.scratch_dir");
         }
     }
 

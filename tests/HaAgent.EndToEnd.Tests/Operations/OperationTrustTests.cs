@@ -168,6 +168,14 @@ public class OperationTrustTests : OperationsTestBase
         Assert.Equal(preparedAt, Directory.GetLastWriteTimeUtc(used));
         scratch.UnixFileMode = everyone;
         await RunAsync("backup verify --force", exitCode: 1, "chmod +t");
+        scratch.UnixFileMode = everyone & ~UnixFileMode.OtherWrite;
+        await RunAsync("backup verify --force", exitCode: 1, "chmod +t");
+        if (Environment.IsPrivilegedProcess)
+        {
+            scratch.UnixFileMode = everyone | UnixFileMode.StickyBit;
+            (await CommandRunner.RunAsync("chown", ["12345", scratch.FullName], ShortTimeout)).EnsureSuccess();
+            await RunAsync("backup verify --force", exitCode: 1, "belongs to the user with the ID 12345");
+        }
     }
 
     /// <summary>Claims that the first steps have finished, although no member has any new data.</summary>
