@@ -16,6 +16,10 @@ public sealed record BackupInfo(
     ulong Lsn = 0
 )
 {
+    /// <summary>The major version of PostgreSQL; 0 if it is unknown.</summary>
+    [JsonIgnore]
+    public int Major { get; init; }
+
     /// <summary>The path in pgBackRest's only repository of the first WAL segment that is needed, or null.</summary>
     [JsonIgnore]
     public string? FirstWalPath { get; init; }

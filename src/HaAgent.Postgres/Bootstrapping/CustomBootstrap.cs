@@ -110,7 +110,16 @@ internal sealed class CustomBootstrap(
         // No server is running, so any PID file came with the backup and is stale.
         File.Delete(Path.Combine(options.DataDirectory, PostmasterPidFile.Name));
         CopiedDataDirectory.PrepareForStart(context);
-        await new ProgramLocator(context).SelectForDataAsync(cancellationToken);
+        return await new ProgramLocator(context).SelectForDataAsync(cancellationToken)
+            ?? await RecoverAsync(recoverySettings, cancellationToken);
+    }
+
+    private async Task<string?> RecoverAsync(
+        SortedDictionary<string, string>? recoverySettings,
+        CancellationToken cancellationToken
+    )
+    {
+        var options = context.Options;
         await protectSourceArchive(cancellationToken);
         context.Files.AppendBootstrapHba(context.Configuration);
         if (await context.Binary.GetInfoAsync(cancellationToken) is not { } binary)

@@ -15,7 +15,8 @@ namespace HaAgent.Postgres.Control;
 internal sealed class PgControlData(
     ProcessRunner runner,
     Func<PostgresEffectiveConfiguration> configuration,
-    string dataDirectory
+    string dataDirectory,
+    string? binDirectory = null
 )
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
@@ -25,7 +26,10 @@ internal sealed class PgControlData(
     /// </summary>
     public async Task<IReadOnlyDictionary<string, string>> ReadAsync(CancellationToken cancellationToken)
     {
-        var command = new Command(configuration().GetToolPath("pg_controldata"), ["--pgdata", dataDirectory]);
+        var command = new Command(
+            configuration().GetToolPath("pg_controldata", binDirectory),
+            ["--pgdata", dataDirectory]
+        );
         var result = await runner.RunAsync(command, Timeout, cancellationToken);
         return result.Succeeded ? Parse(result.Output) : new Dictionary<string, string>();
     }

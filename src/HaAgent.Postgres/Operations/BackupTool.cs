@@ -313,6 +313,7 @@ public sealed partial class BackupTool : IBackups
                 Lsn.TryParse(backup.GetText("lsn", "stop"), out var lsn) ? lsn.Value : 0
             )
             {
+                Major = (int)(ValueParsers.ParseInteger(database.GetText("version")) ?? 0),
                 FirstWalPath =
                     stanza.GetItems("repo").Count() == 1 ? $"{archive}/{backup.GetText("archive", "start")}" : null,
             };

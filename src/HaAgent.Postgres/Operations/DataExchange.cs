@@ -112,6 +112,7 @@ internal sealed class DataExchange(ServerContext context, long generation)
         var work = GetWorkDirectory(location);
         PrivateDirectory.Create(Files.CreateDirectory(Path.GetDirectoryName(work)!));
         Files.Write(DirectoryList, string.Join('\n', ReadDirectoryList().Union([work])));
+        PrivateDirectory.Create(Files.CreateDirectory(work));
         return Files.CreateDirectory(Path.Join(work, name));
     }
 
@@ -120,6 +121,7 @@ internal sealed class DataExchange(ServerContext context, long generation)
     {
         await DeleteNewAsync();
         PrivateDirectory.Create(Files.CreateDirectory(Path.GetDirectoryName(Root)!));
+        PrivateDirectory.Create(Files.CreateDirectory(Root));
         Files.CreateDirectory(New);
     }
 
@@ -503,6 +505,11 @@ internal sealed class DataExchange(ServerContext context, long generation)
         // The agent never starts a server on the old data of a restore, so such a server is the operator's.
         var old = new PrivateServer(context, Old);
         Require(!ReadState().MustKeepOld || old.PidFile is null, $"a server is running in {Old}; stop it first");
-        return Task.WhenAll(old.RemoveAsync(), new PrivateServer(context, New).RemoveAsync());
+        var restored = new PrivateServer(context, New);
+        return Task.WhenAll(
+            old.RemoveAsync(),
+            restored.RemoveAsync(),
+            new InspectionCopy(context, restored).RemoveAsync()
+        );
     }
 }

@@ -9,6 +9,8 @@ using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Sql;
+using HaAgent.Postgres.Versions;
 using HaAgent.Postgres.Wal;
 using Npgsql;
 
@@ -54,6 +56,8 @@ internal sealed class PointInTimeRestore : ICutoverData
             throw new StepFailedException("the restored server is no longer in recovery; restore again");
         }
 
+        await new InspectionCopy(_context, _server).RemoveAsync();
+
         // The host may have been rebooted during the inspection.
         if (_server.PidFile is null)
         {
@@ -85,6 +89,11 @@ internal sealed class PointInTimeRestore : ICutoverData
         if (control.State != ControlState.ShutDown || control.Checkpoint.Timeline < unused)
         {
             throw DescribeExit();
+        }
+
+        if (await _server.FindProgramsAsync(cancellationToken) is { } programs)
+        {
+            _context.Configuration.SetUpgradedPrograms(PostgresVersion.OfDataDirectory(_server.Data).Major, programs);
         }
 
         _exchange.MarkReady(keepsOld: true);
@@ -122,6 +131,7 @@ internal sealed class PointInTimeRestore : ICutoverData
             );
         }
 
+        await new ProgramLocator(_context).FindForBackupAsync(backup.Major, cancellationToken);
         DiskSpace.Require(
             backup.Bytes,
             SpaceRemedy,
@@ -310,7 +320,8 @@ internal sealed class PointInTimeRestore : ICutoverData
     /// <returns>Whether a limit was too low.</returns>
     private async Task<bool> RaiseLimitsAsync(Dictionary<string, string> values, CancellationToken cancellationToken)
     {
-        var control = new PgControlData(_context.Runner, () => _context.Configuration, _server.Data);
+        var programs = await _server.FindProgramsAsync(cancellationToken);
+        var control = new PgControlData(_context.Runner, () => _context.Configuration, _server.Data, programs);
         var higher = await control.ReadHigherLimitsAsync(values, cancellationToken);
         higher.ForEach(limit => values[limit.Key] = $"{limit.Value}");
         return higher.Count > 0;
@@ -353,30 +364,54 @@ internal sealed class PointInTimeRestore : ICutoverData
             defects.Add("the backup has ended after the target, so the data has later commits");
         }
 
-        string[] psql =
-        [
-            "psql",
-            "-h",
-            _server.SocketDirectory,
-            "-p",
-            $"{PrivateServer.Port}",
-            "-U",
-            $"{row[2]}",
-            Database,
-        ];
         var isIncomplete = _target.End && Lsn.TryParse($"{row[0]}", out var end) && end < lastKnown;
-        var access =
-            $" To read it on {_context.Options.Name}, as {Environment.UserName}: {string.Join(' ', psql.Select(ShellArguments.Quote))}";
+        var (access, lockWarning) =
+            _isInspected || defects.Count > 0
+                ? await OpenInspectionAsync(session, $"{row[2]}", cancellationToken)
+                : ("", null);
         return new()
         {
-            Note = $"The restored data ends at {row[0]}{commit}.{(_isInspected || defects.Count > 0 ? access : "")}",
+            Note = $"The restored data ends at {row[0]}{commit}.{access}",
             Warning = StepOutcome.Join([
                 .. defects,
                 isIncomplete ? $"the last primary had reached {lastKnown}" : null,
                 await databases.DescribeSubscriptionsAsync(),
+                lockWarning,
             ]),
             NeedsInspection = defects.Count > 0,
         };
+    }
+
+    /// <returns>A sentence on how to connect, and a warning if some relations cannot be read.</returns>
+    private async Task<(string Access, string? Warning)> OpenInspectionAsync(
+        SqlSession session,
+        string user,
+        CancellationToken cancellationToken
+    )
+    {
+        if (
+            await new RestoredDatabases(_server, session, cancellationToken).FindLockedRelationAsync() is not { } locked
+        )
+        {
+            return (DescribeAccess(_server), null);
+        }
+
+        var copy = new InspectionCopy(_context, _server);
+        if (await copy.TryStartAsync(_tool, session, cancellationToken) is not { } problem)
+        {
+            return (DescribeAccess(copy.Server), null);
+        }
+
+        return (
+            DescribeAccess(_server),
+            $"relations that are locked at this target, such as {locked}, cannot be read before the cutover, because a copy without locks has failed ({problem})"
+        );
+
+        string DescribeAccess(PrivateServer server)
+        {
+            string[] psql = ["psql", "-h", server.SocketDirectory, "-p", $"{PrivateServer.Port}", "-U", user, Database];
+            return $" To read it on {_context.Options.Name}, as {Environment.UserName}: {string.Join(' ', psql.Select(ShellArguments.Quote))}";
+        }
     }
 
     private StepFailedException DescribeExit() =>

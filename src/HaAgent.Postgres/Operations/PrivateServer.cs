@@ -79,6 +79,7 @@ internal sealed class PrivateServer(ServerContext context, string data)
             ["listen_addresses"] = "",
             ["port"] = $"{Port}",
             ["unix_socket_directories"] = $"\"{SocketDirectory}\"",
+            ["unix_socket_permissions"] = "0700",
             ["hba_file"] = data + ".hba",
             ["cluster_name"] = "haagent temporary",
             ["archive_command"] = "",
@@ -93,10 +94,12 @@ internal sealed class PrivateServer(ServerContext context, string data)
     }
 
     /// <summary>Returns when the server accepts connections, recovers without hot standby, or has exited.</summary>
-    /// <param name="binDirectory">Null for the programs that the member uses.</param>
+    /// <param name="binDirectory">Null for the programs of the data's version.</param>
     /// <param name="options">Further options of <c>postgres</c>.</param>
     public async Task StartAsync(string? binDirectory, CancellationToken cancellationToken, string options = "")
     {
+        binDirectory ??= await FindProgramsAsync(cancellationToken);
+
         // A killed server leaves its socket lock file, which prevents a start if its PID is a zombie or was reused.
         await RemoveAsync();
         PrivateDirectory.Create(SocketDirectory);
@@ -108,6 +111,10 @@ internal sealed class PrivateServer(ServerContext context, string data)
         );
         await context.Runner.RunAsync(command, BackupTool.LongTimeout, cancellationToken);
     }
+
+    /// <inheritdoc cref="ProgramLocator.FindForBackupAsync"/>
+    public Task<string?> FindProgramsAsync(CancellationToken cancellationToken) =>
+        new ProgramLocator(context).FindForBackupAsync(PostgresVersion.OfDataDirectory(data).Major, cancellationToken);
 
     /// <summary>Returns the options of <c>postgres</c>, quoted for a shell.</summary>
     public string GetOptions() => $"-c config_file={ShellArguments.Quote(ConfigFile)}";

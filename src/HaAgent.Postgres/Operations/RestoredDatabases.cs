@@ -38,6 +38,37 @@ internal sealed class RestoredDatabases(PrivateServer server, SqlSession session
         return defects;
     }
 
+    /// <summary>Names a relation that a transaction which is open at the target has locked; null if there is none.</summary>
+    /// <remarks>Temporary relations and those that the transaction has created do not count: no query sees them.</remarks>
+    public async Task<string?> FindLockedRelationAsync()
+    {
+        const string Locks = """
+            SELECT datname::text, array_agg(relation)::text
+              FROM pg_locks JOIN pg_database d ON d.oid = database OR (database = 0 AND datname = current_database())
+             WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock' AND datallowconn GROUP BY 1 ORDER BY 1
+            """;
+        foreach (var row in await session.QueryAsync(Locks))
+        {
+            try
+            {
+                await using var database = await server.ConnectAsync($"{row[0]}", cancellationToken);
+                var names = await database.QueryAsync(
+                    $"SELECT relname::text FROM pg_class WHERE oid = ANY ('{row[1]}') AND relpersistence <> 't' ORDER BY oid"
+                );
+                if (names.Count > 0)
+                {
+                    return $"{names[0][0]} in {row[0]}";
+                }
+            }
+            catch (PostgresException)
+            {
+                // FindDefectsAsync reports a database that is unusable.
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>Returns a warning that names the enabled subscriptions, or null if there are none.</summary>
     public async Task<string?> DescribeSubscriptionsAsync()
     {

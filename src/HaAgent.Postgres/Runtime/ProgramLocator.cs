@@ -2,8 +2,10 @@ using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using HaAgent.Linux;
 using HaAgent.Model.Formats;
+using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
 using HaAgent.Postgres.Libpq;
+using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Sql;
 using HaAgent.Postgres.Versions;
 using Npgsql;
@@ -14,6 +16,7 @@ namespace HaAgent.Postgres.Runtime;
 internal sealed partial class ProgramLocator(ServerContext context)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan VersionTimeout = TimeSpan.FromMinutes(1);
 
     private static readonly string[] Required =
     [
@@ -55,8 +58,36 @@ internal sealed partial class ProgramLocator(ServerContext context)
     }
 
     /// <summary>Selects the programs for the data directory, which may come from a backup of a newer version.</summary>
-    public Task SelectForDataAsync(CancellationToken cancellationToken) =>
+    /// <returns>Why there are none, or null.</returns>
+    public Task<string?> SelectForDataAsync(CancellationToken cancellationToken) =>
         SelectAsync(PostgresVersion.OfDataDirectory(context.DataDirectory).Major, cancellationToken);
+
+    /// <summary>Finds the programs for a backup. A new host has no record of the cluster's upgrades.</summary>
+    /// <param name="major">The version of the backup; 0 if it is unknown.</param>
+    /// <returns>Their directory; null for the programs that the member uses.</returns>
+    /// <exception cref="StepFailedException">There are none.</exception>
+    public async Task<string?> FindForBackupAsync(int major, CancellationToken cancellationToken)
+    {
+        var current = await GetCurrentMajorAsync(cancellationToken);
+        if (major == 0 || major == current)
+        {
+            return null;
+        }
+
+        // The other members would not follow a leader to an older version.
+        StepFailedException.Require(
+            major > current,
+            $"the backup is from PostgreSQL {major}, but this member uses {current}; take a new backup, or set postgresql.bin_dir to version {major} on all members"
+        );
+        var directory = Find(major, out var problem) ?? throw new StepFailedException(problem);
+        var command = new Command(context.Configuration.GetToolPath("postgres", directory), ["--version"]);
+        var result = await context.Runner.RunAsync(command, VersionTimeout, cancellationToken);
+        StepFailedException.Require(
+            PostgresVersion.TryParse(result.Output, out var version) && version.Major == major,
+            $"the backup is from PostgreSQL {major}, but {command.Name} in {directory} does not report that version; correct haagent.upgrade.bin_dir"
+        );
+        return directory;
+    }
 
     private async Task<string?> SelectAsync(int major, CancellationToken cancellationToken)
     {

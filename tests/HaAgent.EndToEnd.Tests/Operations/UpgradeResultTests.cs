@@ -2,6 +2,7 @@ using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Operations;
+using HaAgent.Testing.Postgres;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Operations;
@@ -39,6 +40,36 @@ public class UpgradeResultTests : OperationsTestBase
         await RunAsync(Upgrade);
 
         Assert.True(Directory.Exists(crashed));
+        await RunAsync("backup verify --force");
+    }
+
+    [Fact]
+    public async Task RestoresWithTheNewPrograms_WhenAllHostsAreReplaced()
+    {
+        var leader = await StartAsync(new() { Nodes = 2, UseWitness = false }, Options);
+        await leader.QueryAsync("CREATE TABLE t AS SELECT 1");
+        await RunAsync(Upgrade);
+        foreach (var node in Cluster.Nodes.Reverse())
+        {
+            await node.StopAsync(LongTimeout);
+            Directory.Delete(node.DataDirectory, recursive: true);
+            File.Delete(node.DataDirectory + ".haagent-programs");
+            File.Delete(node.DataDirectory + ".haagent-record");
+        }
+
+        Cluster.Nodes.ToList().ForEach(node => node.Start());
+        await Task.WhenAll(Cluster.Nodes.Select(node => TestCluster.WaitForCyclesAsync(node, 2, LongTimeout)));
+        var restore = $"restore --to-end --member {leader.Name}";
+        foreach (var wrong in new[] { "/missing", PostgresInstallation.BinDirectory })
+        {
+            await ReconfigureAsync(leader, "haagent.upgrade.bin_dir", wrong);
+            await RunAsync($"{restore} --dry-run", exitCode: 1, "haagent.upgrade.bin_dir");
+        }
+
+        await ReconfigureAsync(leader, "haagent.upgrade.bin_dir", UpgradeTarget.Find()!.BinDirectory);
+        await RunAsync($"{restore} --force");
+
+        await AssertEverywhereAsync($"{Major} FROM t", "18");
         await RunAsync("backup verify --force");
     }
 
