@@ -22,6 +22,7 @@ haagent_floating_ip: ""
 haagent_watchdog: false
 haagent_web: false
 haagent_backup: {}
+haagent_restore_test_schedule: "0 5 * * SUN"
 haagent_copy_from: {}
 haagent_dcs: {}
 haagent_etcd_hosts: []

@@ -111,9 +111,13 @@ argument_specs:
           schedule:
             description: >-
               Cron expressions in UTC for C(full), C(diff), C(incr) and C(verify). The default is a full backup on
-              Sundays and an incremental one on the other days, at 02:00. The restore test runs on Sundays at 05:00
-              unless C(verify) is set. An empty value turns it off.
+              Sundays and an incremental one on the other days, at 02:00.
             type: dict
+      haagent_restore_test_schedule:
+        description: >-
+          With C(haagent_backup), when to test a restore, as a cron expression in UTC. An empty value turns the test
+          off. C(verify) in C(haagent_backup.schedule) takes precedence.
+        default: "0 5 * * SUN"
       haagent_copy_from:
         description: Creates the cluster from the backup of another one, whose repository is only read.
         type: dict
