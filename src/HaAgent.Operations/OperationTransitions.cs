@@ -169,6 +169,14 @@ public static class OperationTransitions
         }
 
         var error = operation.Failure?.Error;
+
+        // A lack of scratch space proves nothing about the backups, and a repository's defects have their own findings.
+        var isScheduledTest = operation is { Request.Kind: OperationKind.Verify, Schedule: not null };
+        if (isScheduledTest && operation.Finished is [])
+        {
+            return record with { VerifyObstacle = error };
+        }
+
         var verifiedAt = error is null ? operation.StartedAt : record.VerifiedAt;
         return operation.Request.Kind == OperationKind.Backup
             ? record with
@@ -178,6 +186,7 @@ public static class OperationTransitions
             : record with
             {
                 VerifyError = error,
+                VerifyObstacle = null,
                 VerifiedAt = verifiedAt,
             };
     }

@@ -7,7 +7,8 @@
 {{- /* Running members that take no commands from the DCS would reject a new schedule, and so fail the upgrade. */}}
 {{- $takesCommands := dig "haagent" "commands_from_dcs" true .Values.localConfig | toString | lower }}
 {{- if and .Values.pgbackrest .Values.restoreTestSchedule (has $takesCommands (list "true" "on" "yes" "1")) }}
-{{- $dynamic = mergeOverwrite (dict "haagent" (dict "backup_schedule" (dict "verify" .Values.restoreTestSchedule))) $dynamic }}
+{{- $schedule := dict "verify" .Values.restoreTestSchedule }}
+{{- $dynamic = mergeOverwrite (dict "haagent" (dict "backup_schedule" $schedule)) $dynamic }}
 {{- end }}
 {{- include "haagent.prependOwnLogins" (list . $dynamic) }}
 {{- $config = mergeOverwrite $config (dict "bootstrap" (dict "dcs" (deepCopy $dynamic))) .Values.localConfig }}

@@ -29,6 +29,9 @@ public sealed record BackupRecord(
     string? BackupError = null
 ) : VersionedRecord
 {
+    /// <summary>Why the last scheduled restore test could not begin, without secrets; otherwise null.</summary>
+    public string? VerifyObstacle { get; init; }
+
     public override bool IsSupported() => base.IsSupported() && Last?.Slot != OperationSlot.Runbook;
 }
 

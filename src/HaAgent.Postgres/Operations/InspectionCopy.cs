@@ -81,7 +81,10 @@ internal sealed class InspectionCopy(ServerContext context, PrivateServer origin
     private async Task CopyDataAsync(CancellationToken cancellationToken)
     {
         // As in a base backup, the replay from an earlier checkpoint repairs the pages that change during the copy.
-        var control = await File.ReadAllBytesAsync(Path.Join(original.Data, PgControlFile.RelativePath), cancellationToken);
+        var control = await File.ReadAllBytesAsync(
+            Path.Join(original.Data, PgControlFile.RelativePath),
+            cancellationToken
+        );
         await CopyDirectoryAsync(original.Data, cancellationToken);
         await File.WriteAllBytesAsync(Path.Join(Server.Data, PgControlFile.RelativePath), control, cancellationToken);
         RestoredServer.PermitLinks(Server.Data);

@@ -15,7 +15,7 @@ internal sealed class PathTrust(string dataDirectory, bool isInPod)
     /// <summary>The kernel's limit; see path_resolution(7).</summary>
     private const int MaxLinks = 40;
 
-    /// <summary>Returns how another user could replace a private entry of the directory, and the remedy; or null.</summary>
+    /// <summary>Returns how another user could replace an entry of the directory, with the remedy; or null.</summary>
     /// <remarks>Parts of the path that do not exist yet are skipped, so ask again after creating them.</remarks>
     public string? FindProblem(string directory) =>
         Resolve(directory)

@@ -38,8 +38,8 @@ internal sealed class RestoredDatabases(PrivateServer server, SqlSession session
         return defects;
     }
 
-    /// <summary>Names a relation that a transaction which is open at the target has locked; null if there is none.</summary>
-    /// <remarks>Temporary relations and those that the transaction has created do not count: no query sees them.</remarks>
+    /// <summary>Names a relation that an open transaction has locked; null if there is none.</summary>
+    /// <remarks>Temporary relations and those that the transaction has created do not count.</remarks>
     public async Task<string?> FindLockedRelationAsync()
     {
         const string Locks = """

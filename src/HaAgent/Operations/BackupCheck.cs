@@ -83,6 +83,12 @@ internal sealed class BackupCheck(FeatureContext agent)
         var isScheduled = BackupScheduleSchema.Verify.ReadOrDefault(agent.Settings.Dynamic) is not null;
         return record switch
         {
+            { Backups.VerifyObstacle: { } obstacle } when isScheduled => FindingCatalog.RestoreTestOld.Warning(
+                "the scheduled restore test could not begin",
+                obstacle,
+                "Remove the cause, and run a test.",
+                command
+            ),
             { VerifiedAt: { } time } when isScheduled && IsOld(time, check) => FindingCatalog.RestoreTestOld.Warning(
                 "the last restore test is older than haagent.backup.max_age",
                 FormatAge(time),

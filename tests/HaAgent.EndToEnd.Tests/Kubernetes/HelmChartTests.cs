@@ -21,7 +21,8 @@ public sealed class HelmChartTests(KubernetesCluster cluster)
             render --set copyFrom.cluster=a,copyFrom.pgbackrest.repo1-path=/r,pgbackrest.repo2-path=/r2 >/dev/null
             fails render --set copyFrom.cluster=a,copyFrom.claimName=c --set={copyFrom.,}pgbackrest.repo2-path=/r
             prints 'verify: 0 5' render --set pgbackrest.repo1-path=/r
-            prints 'verify: 0 7' render --set 'pgbackrest.repo1-path=/r,dynamicConfig.haagent.backup_schedule.verify=0 7 * * *'
+            prints 'verify: 0 7' render --set pgbackrest.repo1-path=/r \
+              --set 'dynamicConfig.haagent.backup_schedule.verify=0 7 * * *'
             for value in restoreTestSchedule= localConfig.haagent.commands_from_dcs=false; do
               render --set pgbackrest.repo1-path=/r --set $value >rendered
               fails grep backup_schedule rendered

@@ -68,6 +68,24 @@ public class BackupTests : DoctorTestBase
         await WaitForProblemsAsync("backup_failed");
     }
 
+    [Fact]
+    public async Task OnlyWarns_WhenAScheduledTestHasNoScratchSpace()
+    {
+        var node = await StartWithRepositoryAsync(nodes: 1);
+        node.Configuration.LocalOverrides["haagent"]!["backup"]!["scratch_dir"] = "/usr";
+        Reload(node, node.Configuration);
+        await RunAsync("backup create --force");
+
+        await RunAsync("edit-config --force -s 'haagent.backup_schedule.verify=0-59 * * * *'");
+        await Eventually.HoldsAsync("the test has been tried", LongTimeout * 3, async () =>
+            (await Cluster.ReadDcsKeyAsync("haagent/backup"))!.Value.Contains("scratch_dir", StringComparison.Ordinal)
+        );
+
+        await WaitForProblemsAsync("restore_test_old .*could not begin");
+        await RunAsync("edit-config --force -s haagent.backup_schedule=null");
+        await WaitForOnlyProblemsAsync();
+    }
+
     private string[] FindInArchive(string pattern) =>
         Directory.GetFiles(Repository.ArchiveDirectory, pattern, SearchOption.AllDirectories);
 
