@@ -26,7 +26,14 @@ internal sealed class BackupCommand : CtlCommand
         Choices = ["full", "diff", "incr"],
     };
 
-    private static readonly Column[] Columns = [new("Label"), new("Type"), new("Finished"), new("Size in MB")];
+    private static readonly Column[] Columns =
+    [
+        new("Label"),
+        new("Type"),
+        new("Finished"),
+        new("Size in MB"),
+        new("Status"),
+    ];
 
     public override CommandSpec Spec { get; } =
         new(
@@ -64,5 +71,6 @@ internal sealed class BackupCommand : CtlCommand
             PrintableText.Escape(backup.Type),
             IsoTime.FormatWithSpace(backup.FinishedAt),
             backup.Bytes >> 20,
+            PrintableText.Escape(backup.Status ?? "not checked"),
         ];
 }

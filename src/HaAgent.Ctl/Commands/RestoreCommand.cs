@@ -30,6 +30,19 @@ internal sealed class RestoreCommand : CtlCommand
         "Follow this timeline instead of that of the last leader.",
         "NUMBER"
     );
+    private static readonly OptionSpec Backup = new(
+        ["--backup"],
+        OptionKind.Text,
+        "Start from this backup instead of the latest usable one before the target.",
+        "LABEL"
+    );
+
+    private static readonly OptionSpec AcceptLoss = new(
+        ["--accept-loss"],
+        OptionKind.Flag,
+        "With --to-end, stop at a gap in the archive, and lose the commits after it."
+    );
+
     private static readonly OptionSpec Member = new(
         ["--member"],
         OptionKind.Text,
@@ -52,7 +65,19 @@ internal sealed class RestoreCommand : CtlCommand
             "restore",
             "Restore the whole cluster to a point in time.",
             [CommonOptions.OptionalCluster],
-            [ToTime, ToLsn, ToName, ToEnd, Timeline, Member, Inspect, DiscardOld, .. OperationCommand.StartOptions]
+            [
+                ToTime,
+                ToLsn,
+                ToName,
+                ToEnd,
+                Timeline,
+                Backup,
+                AcceptLoss,
+                Member,
+                Inspect,
+                DiscardOld,
+                .. OperationCommand.StartOptions,
+            ]
         )
         {
             Topic = CommandTopic.MemberManagement,
@@ -69,6 +94,11 @@ internal sealed class RestoreCommand : CtlCommand
         if (new[] { ToTime, ToLsn, ToName, ToEnd, DiscardOld }.Count(args.Has) != 1)
         {
             throw new CtlException("Specify one of --to-time, --to-lsn, --to-name, --to-end and --discard-old.");
+        }
+
+        if (args.Has(AcceptLoss) && !args.Has(ToEnd))
+        {
+            throw new CtlException("--accept-loss applies only to --to-end.");
         }
 
         OperationRequest request = args.Has(DiscardOld)
@@ -102,7 +132,11 @@ internal sealed class RestoreCommand : CtlCommand
                     $"--timeline is {other}. See haagentctl history for the timelines."
                 ),
             }
-        );
+        )
+        {
+            Backup = args.GetText(Backup),
+            AcceptLoss = args.Has(AcceptLoss),
+        };
 
     private static ulong ParseLsn(string text) =>
         Lsn.TryParse(text, out var lsn)

@@ -203,7 +203,9 @@ internal sealed class OperationClient(CtlContext context)
             );
         }
 
-        Print($"{(operation.IsOpen ? "Status" : "Success")}: {operation.Describe()}");
+        var skipped = operation.Finished.Select(finished => finished.Outcome.NotChecked).Distinct();
+        var caveat = StepOutcome.Join(skipped) is { } subjects ? $"; not checked: {subjects}" : "";
+        Print($"{(operation.IsOpen ? "Status" : "Success")}: {operation.Describe()}{caveat}");
     }
 
     private async Task<CtlException> DescribeFailureAsync(ClusterOperation operation)

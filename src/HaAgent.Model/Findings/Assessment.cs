@@ -15,7 +15,7 @@ public sealed record Assessment(
     ImmutableArray<Finding> Passed
 )
 {
-    /// <summary>The most characters in the reason of an answer.</summary>
+    /// <summary>The most characters in the reason of an answer, without its caveats.</summary>
     private const int MaxReasonLength = 120;
 
     /// <summary>The worst severity that is not silenced. It is OK only if each question has been examined.</summary>
@@ -51,7 +51,14 @@ public sealed record Assessment(
 
     private QuestionAnswer Answer(Question question)
     {
-        var facts = Passed.Where(IsRelevant).DistinctBy(fact => fact.Id).Select(fact => fact.Cause).ToList();
+        // The primary's report of what it has archived is no fact if the archive lacks some of that.
+        var hasGap = Findings.Concat(Silenced).Any(finding => finding.Kind == FindingCatalog.ArchiveGap);
+        var passed = Passed
+            .Where(fact => IsRelevant(fact) && !(hasGap && fact.Kind == FindingCatalog.ArchiveFailing))
+            .DistinctBy(fact => fact.Id)
+            .ToList();
+        var caveats = passed.Where(fact => fact.Kind.Has(FindingTraits.Caveat)).Select(fact => fact.Cause).ToList();
+        var facts = passed.Select(fact => fact.Cause).Except(caveats).ToList();
 
         // A mild symptom counts through its cause: a lost replica endangers a failover, but not the writes.
         var open = (
@@ -70,9 +77,7 @@ public sealed record Assessment(
         if (open.Concat(accepted).FirstOrDefault(entry => IsDecisive(entry.Finding)).Cause is { } obstacle)
         {
             // Even a failing archive can restore the data up to some time.
-            var restorePoint = Passed.FirstOrDefault(fact =>
-                IsRelevant(fact) && fact.Kind == FindingCatalog.ArchiveFailing
-            );
+            var restorePoint = passed.Find(fact => fact.Kind == FindingCatalog.ArchiveFailing);
             return new(question, severity, AnswerKind.No, Qualify(restorePoint?.Cause, obstacle));
         }
 
@@ -89,7 +94,8 @@ public sealed record Assessment(
             return new(question, status, AnswerKind.Unknown, "no member has reported on this");
         }
 
-        return new(question, severity, AnswerKind.Yes, Fit(string.Join(", and ", facts.Take(2)), facts[0]));
+        var measured = Fit(string.Join(", and ", facts.Take(2)), facts[0]);
+        return new(question, severity, AnswerKind.Yes, string.Join("; ", caveats.Prepend(measured)));
 
         bool IsRelevant(Finding finding) => finding.Question == question && !finding.IsPast;
     }

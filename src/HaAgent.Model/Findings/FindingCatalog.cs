@@ -133,10 +133,12 @@ public static class FindingCatalog
 
     // The backups.
     public static readonly FindingKind BackupMissing = Add("backup_missing", Restore, Setup | Shared | Decisive);
+    public static readonly FindingKind ArchiveGap = Add("archive_gap", Restore, Shared);
     public static readonly FindingKind BackupFailed = Add("backup_failed", Restore, Shared);
     public static readonly FindingKind BackupOld = Add("backup_old", Restore, Shared);
     public static readonly FindingKind RestoreTestFailed = Add("restore_test_failed", Restore, Shared);
-    public static readonly FindingKind RestoreTestOld = Add("restore_test_old", Restore, Shared);
+    public static readonly FindingKind RestoreTestOld = Add("restore_test_old", Restore, Shared | Caveat);
+    public static readonly FindingKind BackupUnusable = Add("backup_unusable", Restore, Shared | Caveat);
 
     // The connections between the members.
     public static readonly FindingKind UpstreamUnreachable = Add("upstream_unreachable", Failover);

@@ -55,4 +55,7 @@ public enum FindingTraits
 
     /// <summary>It suggests that applications fail. If their login works all the same, it is only a warning.</summary>
     Indirect = 32,
+
+    /// <summary>Its fact limits the answer "yes", which therefore always includes it.</summary>
+    Caveat = 64,
 }

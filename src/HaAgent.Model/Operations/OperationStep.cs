@@ -72,6 +72,9 @@ public sealed record StepOutcome(
     [JsonIgnore]
     public bool IsComplete => Error is null && Warning is null;
 
+    /// <summary>The subjects of the checks that could not run, which the report of a success names.</summary>
+    public string? NotChecked { get; init; }
+
     /// <summary>Whether a check has found a backup tool.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool CanBackUp { get; init; }

@@ -17,6 +17,13 @@ public sealed record RestoreTarget(
     uint Timeline = 0
 )
 {
+    /// <summary>The label of the only backup to try; null for the latest usable one before the target.</summary>
+    public string? Backup { get; init; }
+
+    /// <summary>Whether <see cref="End"/> may be a gap, so that the commits after it are lost.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool AcceptLoss { get; init; }
+
     [JsonIgnore]
     public bool IsValid =>
         new[] { Time is not null, Lsn is not null, Name is not null, End }.Count(isSet => isSet) == 1
@@ -36,6 +43,7 @@ public sealed record RestoreTarget(
             { Time: { } time } => IsoTime.FormatWithSpace(time),
             { Lsn: { } lsn } => $"LSN {new Lsn(lsn)}",
             { Name: { } name } => $"the restore point \"{name}\"",
+            { AcceptLoss: true } => "the end of the continuous WAL",
             _ => "the end of the archive",
         };
 }

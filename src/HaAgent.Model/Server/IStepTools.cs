@@ -31,8 +31,10 @@ public interface IStepTools
 /// <summary>The backup repository and the WAL archive. A failure is a <see cref="StepFailedException"/>.</summary>
 public interface IBackups
 {
-    /// <summary>Whether the tool is known to take a correct incremental backup after a restore.</summary>
-    bool DetectsRestores { get; }
+    /// <summary>
+    /// Returns whether an incremental backup after a restore is known to be correct. Reads the files that it needs.
+    /// </summary>
+    Task<bool> CanExtendLastBackupAsync(CancellationToken cancellationToken);
 
     /// <summary>Checks that a backup can be taken.</summary>
     Task CheckAsync(CancellationToken cancellationToken);
@@ -40,18 +42,19 @@ public interface IBackups
     /// <summary>Returns whether only another host can start a backup; null if that could not be checked.</summary>
     Task<bool?> NeedsRepositoryHostAsync(CancellationToken cancellationToken);
 
-    /// <summary>Takes a backup, and checks that the repository lists it.</summary>
+    /// <summary>Takes a backup, and checks that the repository has it.</summary>
     /// <param name="mayExpire">Whether the tool may delete older backups afterward.</param>
-    Task CreateAsync(BackupType type, bool mayExpire, CancellationToken cancellationToken);
+    Task<StepOutcome> CreateAsync(BackupType type, bool mayExpire, CancellationToken cancellationToken);
 
-    /// <summary>Returns whether there is a backup of this generation; null if the tool cannot list backups.</summary>
-    Task<bool?> HasBackupAsync(ClusterGeneration generation, CancellationToken cancellationToken);
+    /// <summary>Checks for a usable backup of this generation, with continuous WAL after it.</summary>
+    /// <returns><see cref="StepOutcome.HasBackup"/> or an error; neither if the tool cannot list backups.</returns>
+    Task<StepOutcome> FindBackupAsync(ClusterGeneration generation, CancellationToken cancellationToken);
 
     /// <summary>Checks that there is a backup to test, and room for it.</summary>
     Task CheckRestoreTestAsync(CancellationToken cancellationToken);
 
     /// <summary>Restores the latest backup into a scratch directory, and recovers it to the restore point.</summary>
-    Task TestRestoreAsync(string restorePoint, CancellationToken cancellationToken);
+    Task<StepOutcome> TestRestoreAsync(string restorePoint, CancellationToken cancellationToken);
 
     /// <summary>Returns whether the last attempt to archive a file has succeeded.</summary>
     Task<bool> IsArchivingAsync(CancellationToken cancellationToken);

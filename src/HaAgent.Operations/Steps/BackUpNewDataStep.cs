@@ -34,13 +34,16 @@ internal sealed class BackUpNewDataStep : AfterCutoverStep
         var hadBackup = step.Operation.Finished.Any(finished => finished.Outcome.HasBackup);
         try
         {
-            if (await step.Tools.Backups.HasBackupAsync(step.RequireGeneration(), step.Cancellation) == true)
+            if (
+                await step.Tools.Backups.FindBackupAsync(step.RequireGeneration(), step.Cancellation) is
+                { HasBackup: true }
+            )
             {
                 return new();
             }
 
             // A full backup would count toward the retention, and displace the one that the restore has come from.
-            var isIncremental = !step.IsUpgrade && step.Tools.Backups.DetectsRestores;
+            var isIncremental = !step.IsUpgrade && await step.Tools.Backups.CanExtendLastBackupAsync(step.Cancellation);
             return await BackupStep.BackUpAsync(step, isIncremental ? BackupType.Incr : BackupType.Full);
         }
         catch (StepFailedException e) when (isLastAttempt && !hadBackup)

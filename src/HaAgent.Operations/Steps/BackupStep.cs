@@ -19,9 +19,9 @@ internal sealed class BackupStep : StepType
         return await step.RunAsPrimaryAsync(async () =>
         {
             var mayExpire = step.Cluster.Operations.MayExpireBackups(step.Member.Clock.GetUtcNow());
-            await step.Tools.Backups.CreateAsync(type, mayExpire, step.Cancellation);
+            var outcome = await step.Tools.Backups.CreateAsync(type, mayExpire, step.Cancellation);
             step.Host.RevokeApproval(OperationSlot.Backup);
-            return new();
+            return outcome;
         });
     }
 

@@ -31,41 +31,42 @@ internal sealed class CheckResultStep : StepType
     }
 
     /// <summary>Runs every check, so that the operator learns all that works and all that does not.</summary>
-    /// <param name="checks">Each returns what it has observed, or null if the cluster did not have that before.</param>
+    /// <param name="checks">Each returns a note if it has passed, an error, or what it has not checked.</param>
     private static async Task<StepOutcome> RunChecksAsync(
         StepContext step,
-        params Func<StepContext, Task<string?>>[] checks
+        params Func<StepContext, Task<StepOutcome>>[] checks
     )
     {
-        var (observed, failures) = (new List<string?>(), new List<StepOutcome>());
+        var results = new List<StepOutcome>();
         foreach (var check in checks)
         {
             try
             {
-                observed.Add(await check(step));
+                results.Add(await check(step));
             }
             catch (StepFailedException e)
             {
-                failures.Add(e.Outcome);
+                results.Add(e.Outcome);
             }
         }
 
         return new(
-            StepOutcome.Join(failures.Select(failure => failure.Error)),
-            StepOutcome.Join(failures.Select(failure => failure.Detail))
+            StepOutcome.Join(results.Select(result => result.Error)),
+            StepOutcome.Join(results.Select(result => result.Detail))
         )
         {
-            Note = StepOutcome.Join(observed) is { } facts ? $"Checked: {facts}." : null,
+            Note = StepOutcome.Join(results.Select(result => result.Note)) is { } facts ? $"Checked: {facts}." : null,
+            NotChecked = StepOutcome.Join(results.Select(result => result.NotChecked)),
         };
     }
 
-    private static async Task<string?> CheckWriteAsync(StepContext step)
+    private static async Task<StepOutcome> CheckWriteAsync(StepContext step)
     {
         await step.Tools.CheckCommitAsync(step.Cancellation);
-        return "a new connection has committed a write";
+        return new() { Note = "a new connection has committed a write" };
     }
 
-    private static async Task<string?> CheckArchiveAsync(StepContext step)
+    private static async Task<StepOutcome> CheckArchiveAsync(StepContext step)
     {
         var operation = step.Operation;
         var hasWorkedBefore = operation.Finished.Any(finished => finished.Outcome.IsArchiving);
@@ -75,20 +76,20 @@ internal sealed class CheckResultStep : StepType
             operation.Request.Kind == OperationKind.Restore && !operation.HasFinished(StepAction.TryArchiveWal);
         if (!hasWorkedBefore && !isUntried)
         {
-            return null;
+            return new() { NotChecked = operation.IsCutover ? "archiving, which did not work before" : null };
         }
 
         if (await step.Tools.Backups.ArchiveWalAsync(step.RestorePoint, step.Cancellation))
         {
-            return "a new WAL segment is in the archive";
+            return new() { Note = "a new WAL segment is in the archive" };
         }
 
         // Turning archive_mode off can be the purpose of a rollout.
         Require(isUntried || !operation.IsCutover, "archiving is no longer configured");
-        return "archiving is turned off";
+        return new() { Note = "archiving is turned off" };
     }
 
-    private static async Task<string?> CheckReplicasAsync(StepContext step)
+    private static async Task<StepOutcome> CheckReplicasAsync(StepContext step)
     {
         const int MaxPolls = 60;
 
@@ -116,7 +117,7 @@ internal sealed class CheckResultStep : StepType
         }
 
         Require(missing.Count == 0, $"replication to {string.Join(", ", expected.Intersect(missing))} does not work");
-        return expected.Count == 0 ? null : $"replication to {string.Join(", ", expected)} works";
+        return new() { Note = expected.Count == 0 ? null : $"replication to {string.Join(", ", expected)} works" };
 
         bool IsFollowing(PeerReading peer) =>
             peer.Response switch
@@ -130,15 +131,13 @@ internal sealed class CheckResultStep : StepType
             };
     }
 
-    private static async Task<string?> CheckBackupAsync(StepContext step)
+    private static async Task<StepOutcome> CheckBackupAsync(StepContext step)
     {
         if (!step.Operation.Finished.Any(finished => finished.Outcome is { CanBackUp: true, HasBackup: true }))
         {
-            return null;
+            return new() { NotChecked = step.Operation.IsCutover ? "whether the new data has a backup" : null };
         }
 
-        var hasBackup = await step.Tools.Backups.HasBackupAsync(step.RequireGeneration(), step.Cancellation);
-        Require(hasBackup != false, "the repository has no backup of the new data");
-        return hasBackup is null ? null : "the repository has a backup of the new data";
+        return await step.Tools.Backups.FindBackupAsync(step.RequireGeneration(), step.Cancellation);
     }
 }

@@ -13,7 +13,6 @@ internal sealed class VerifyStep : StepType
     {
         // The test follows this member's timeline.
         await step.CatchUpAsync();
-        await step.Tools.Backups.TestRestoreAsync(step.RestorePoint, step.Cancellation);
-        return new();
+        return await step.Tools.Backups.TestRestoreAsync(step.RestorePoint, step.Cancellation);
     }
 }

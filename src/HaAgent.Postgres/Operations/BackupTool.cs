@@ -1,10 +1,10 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
-using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;
@@ -23,6 +23,8 @@ public sealed partial class BackupTool : IBackups
     internal static readonly TimeSpan LongTimeout = TimeSpan.FromDays(20);
 
     private const string ShowWarnings = "--log-level-console=warn";
+    private const string UntestedBackup = "a restore of the new backup";
+    private const string UnlistedBackup = "the new backup, because haagent.backup.list_command is not set";
     private const int MaxWarnings = 20;
     private const int WrongHostExitCode = 72;
     private const int UnreadableRepositoryStatus = 99;
@@ -36,9 +38,6 @@ public sealed partial class BackupTool : IBackups
     public bool CanList => (BackupSchema.List.Read(_settings) ?? FindPgBackRest()) is not null;
 
     public bool CanCreate => (CreateCommand ?? FindPgBackRest()) is not null;
-
-    /// <summary>After a timeline switch, pgBackRest compares checksums instead of modification times.</summary>
-    public bool DetectsRestores => CreateCommand is null;
 
     /// <summary>The warnings of the commands that have succeeded.</summary>
     internal List<string> Warnings { get; } = [];
@@ -81,6 +80,39 @@ public sealed partial class BackupTool : IBackups
             );
     }
 
+    /// <summary>Like <see cref="ListAsync"/>, with <see cref="BackupInfo.Status"/>.</summary>
+    /// <param name="timeline">That of the last primary; may be unknown.</param>
+    public async Task<BackupInfo[]> ListWithStatusAsync(Timeline timeline, CancellationToken cancellationToken)
+    {
+        var backups = await ListAsync(cancellationToken);
+        var expected = await RepositoryReader.AskServerAsync(_context, timeline, cancellationToken);
+        return await new RepositoryReader(_context, this, backups, expected)
+            .JudgeAsync(backups, cancellationToken)
+            .Select(verdict => verdict.Backup with { Status = verdict.Status })
+            .Reverse()
+            .ToArrayAsync(cancellationToken);
+    }
+
+    /// <summary>Judges the backups in the local server's history, from the newest to the first usable one.</summary>
+    /// <param name="backups">The result of <see cref="ListAsync"/>.</param>
+    public async Task<List<BackupVerdict>> JudgeLatestAsync(BackupInfo[] backups, CancellationToken cancellationToken)
+    {
+        var expected = await RepositoryReader.AskServerAsync(_context, Timeline.Unknown, cancellationToken);
+        string[] skipped = expected.Flushed.IsKnown ? [] : ["the end of the WAL archive"];
+        var all = new RepositoryReader(_context, this, backups, expected).JudgeAsync(backups, cancellationToken);
+        var verdicts = new List<BackupVerdict>();
+        await foreach (var verdict in all.Where(verdict => !verdict.IsOutsideHistory))
+        {
+            verdicts.Add(verdict with { NotChecked = [.. verdict.NotChecked, .. skipped] });
+            if (verdict.Defect is null)
+            {
+                break;
+            }
+        }
+
+        return verdicts;
+    }
+
     /// <summary>Returns false only if pgBackRest shows that its stanza has no WAL of this database system.</summary>
     internal async Task<bool> MayHaveWalAsync(string systemId, CancellationToken cancellationToken)
     {
@@ -109,7 +141,7 @@ public sealed partial class BackupTool : IBackups
 
     public Task CheckRestoreTestAsync(CancellationToken cancellationToken) => RestoreTest.CheckAsync(cancellationToken);
 
-    public Task TestRestoreAsync(string restorePoint, CancellationToken cancellationToken) =>
+    public Task<StepOutcome> TestRestoreAsync(string restorePoint, CancellationToken cancellationToken) =>
         RestoreTest.RunAsync(restorePoint, cancellationToken);
 
     public async Task<bool?> NeedsRepositoryHostAsync(CancellationToken cancellationToken)
@@ -136,26 +168,129 @@ public sealed partial class BackupTool : IBackups
     public Task<bool> ArchiveWalAsync(string restorePoint, CancellationToken cancellationToken) =>
         new ArchiveCheck(_context, this).ArchiveAsync(restorePoint, cancellationToken);
 
-    public async Task<bool?> HasBackupAsync(ClusterGeneration generation, CancellationToken cancellationToken)
+    public async Task<StepOutcome> FindBackupAsync(ClusterGeneration generation, CancellationToken cancellationToken)
     {
-        var current = PgControlFile.Read(_context.DataDirectory).Checkpoint.Timeline;
-        var history = TimelineHistory.ReadFile(_context.DataDirectory, current)?.Lines ?? [];
-        return CanList ? Array.Exists(await ListAsync(cancellationToken), IsOfGeneration) : null;
+        if (!CanList)
+        {
+            return new() { NotChecked = UnlistedBackup };
+        }
+
+        var verdicts = await JudgeLatestAsync(await ListAsync(cancellationToken), cancellationToken);
+        return verdicts.FindLast(verdict => IsOfGeneration(verdict.Backup)) switch
+        {
+            null => new("the repository has no backup of the new data"),
+            { Problem: { } problem } => new($"the new data cannot be restored: {problem}"),
+            var verdict => new()
+            {
+                HasBackup = true,
+                Note = "the repository has a backup of the new data",
+                NotChecked = StepOutcome.Join([.. verdict.NotChecked, UntestedBackup]),
+            },
+        };
 
         // Only pgBackRest's list is limited to this database system, and is sure to have the timeline.
         bool IsOfGeneration(BackupInfo backup) =>
-            BackupSchema.List.Read(_settings) is null
-                ? backup.Timeline >= generation.Timeline && BackupChoice.IsInHistoryOf(backup, current.Value, history)
-                : backup.FinishedAt >= generation.CreatedAt;
+            backup.Stored is null ? backup.FinishedAt >= generation.CreatedAt : backup.Timeline >= generation.Timeline;
     }
 
-    public async Task CreateAsync(BackupType type, bool mayExpire, CancellationToken cancellationToken)
+    /// <summary>After a timeline switch, pgBackRest compares checksums instead of modification times.</summary>
+    public async Task<bool> CanExtendLastBackupAsync(CancellationToken cancellationToken)
+    {
+        if (
+            CreateCommand is not null
+            || FindPrior(await ListAsync(cancellationToken), BackupType.Incr) is not { Stored: { } stored } prior
+        )
+        {
+            return false;
+        }
+
+        try
+        {
+            // The exit code is 0 even if files are damaged.
+            string[] options = [.. stored.Parent.GetOptions(), $"--set={prior.Label}", "--output=text", "--verbose"];
+            var report = await RunAsync([.. PgBackRest, .. options, "verify"], LongTimeout, cancellationToken);
+            return HasStatus(prior.Label, "valid") && !stored.References.Any(label => HasStatus(label, "invalid"));
+
+            bool HasStatus(string label, string status) =>
+                report.Contains($"backup: {label}, status: {status}", StringComparison.Ordinal);
+        }
+        catch (StepFailedException)
+        {
+            return false;
+        }
+    }
+
+    public async Task<StepOutcome> CreateAsync(BackupType type, bool mayExpire, CancellationToken cancellationToken)
+    {
+        if (!CanList)
+        {
+            await RunBackupAsync(type, mayExpire, isFirst: false, cancellationToken);
+            return new() { NotChecked = UnlistedBackup };
+        }
+
+        var before = await ListAsync(cancellationToken);
+        string? warning = null;
+        if (
+            FindPrior(before, type) is { } prior
+            && await JudgeAsync(before, prior, cancellationToken) is { IncompleteBackup: { } incomplete }
+        )
+        {
+            // A full backup that the operator has not asked for must not expire an older one.
+            (type, mayExpire) = (BackupType.Full, false);
+            warning = $"a full backup was taken instead, because files of {incomplete} are missing or truncated";
+        }
+
+        await RunBackupAsync(type, mayExpire, isFirst: before is [], cancellationToken);
+        var after = await ListAsync(cancellationToken);
+        var created = after.ExceptBy(before.Select(Identify), Identify).LastOrDefault()
+            ?? throw new StepFailedException(
+                "the backup command has succeeded, but the repository lists no new backup"
+            );
+        var verdict = await JudgeAsync(after, created, cancellationToken);
+
+        // Damaged pages are a fault of the server, which another attempt would only copy again.
+        var isComplete = verdict is { IsOutsideHistory: false, IncompleteBackup: null, MissingOwnSegment: null };
+        StepFailedException.Require(isComplete, $"{verdict.Problem}");
+        return new()
+        {
+            Warning = StepOutcome.Join(warning, verdict.Problem),
+            NotChecked = StepOutcome.Join([.. verdict.NotChecked, UntestedBackup]),
+        };
+
+        static (string, DateTimeOffset) Identify(BackupInfo backup) => (backup.Label, backup.FinishedAt);
+    }
+
+    /// <summary>Returns the backup on which pgBackRest would base a new one in its first repository, or null.</summary>
+    private static BackupInfo? FindPrior(BackupInfo[] backups, BackupType type)
+    {
+        var repository = backups.Min(backup => backup.Stored?.Parent.Repository);
+        return backups
+            .Where(backup => backup.Stored?.Parent.Repository == repository)
+            .LastOrDefault(backup => type == BackupType.Incr || (type == BackupType.Diff && backup.Type == "full"));
+    }
+
+    private async Task<BackupVerdict> JudgeAsync(
+        BackupInfo[] all,
+        BackupInfo backup,
+        CancellationToken cancellationToken
+    )
+    {
+        var expected = await RepositoryReader.AskServerAsync(_context, Timeline.Unknown, cancellationToken);
+        var reader = new RepositoryReader(_context, this, all, expected);
+        return await reader.JudgeAsync([backup], cancellationToken).SingleAsync(cancellationToken);
+    }
+
+    private async Task RunBackupAsync(
+        BackupType type,
+        bool mayExpire,
+        bool isFirst,
+        CancellationToken cancellationToken
+    )
     {
         var name = type.ToString().ToLowerInvariant();
         string[] options = mayExpire ? [] : ["--no-expire-auto"];
         var custom = CreateCommand;
-        var before = CanList ? await ListAsync(cancellationToken) : null;
-        if (custom is null && before is [])
+        if (custom is null && isFirst)
         {
             await RunAsync([.. PgBackRest, "stanza-create"], LongTimeout, cancellationToken);
         }
@@ -166,10 +301,6 @@ public sealed partial class BackupTool : IBackups
             LongTimeout,
             cancellationToken
         );
-        if (before is not null && !(await ListAsync(cancellationToken)).Except(before).Any())
-        {
-            throw new StepFailedException("the backup command has succeeded, but the repository lists no new backup");
-        }
     }
 
     /// <summary>Restores a backup. Links and tablespaces are redirected away from the server's own.</summary>
@@ -222,31 +353,9 @@ public sealed partial class BackupTool : IBackups
             );
     }
 
-    /// <summary>
-    /// Returns the segments from the start of a backup on, with their times; none if that is unknown.
-    /// </summary>
-    internal async Task<List<(string Name, DateTimeOffset ArchivedAt)>> ListWalAsync(
-        BackupInfo backup,
-        CancellationToken cancellationToken
-    )
-    {
-        if (backup.FirstWalPath is not { } first)
-        {
-            return [];
-        }
-
-        var json = await QueryAsync(
-            ["--recurse", "--filter=/[0-9A-F]{24}-", "repo-ls", Path.GetDirectoryName(first)!],
-            cancellationToken
-        );
-        return
-        [
-            .. from file in JsonInput.Parse(json).GetFields()
-            let name = Path.GetFileName(file.Name).Split('-')[0]
-            where string.CompareOrdinal(name, Path.GetFileName(first)) >= 0
-            select (name, DateTimeOffset.FromUnixTimeSeconds(file.Value.GetInteger("time") ?? 0)),
-        ];
-    }
+    /// <summary>Runs a command of pgBackRest that reads from the repository, and returns its output.</summary>
+    internal Task<string> ReadAsync(string[] arguments, CancellationToken cancellationToken) =>
+        RunAsync([.. PgBackRest, "--log-level-console=off", .. arguments], ListTimeout, cancellationToken);
 
     /// <summary>Checks that pgBackRest knows the version of a stopped server, with a repository next to it.</summary>
     internal Task CheckVersionAsync(string directory, CancellationToken cancellationToken) =>
@@ -301,7 +410,6 @@ public sealed partial class BackupTool : IBackups
             from backup in stanza.GetItems("backup")
             where backup.GetInteger("database", "id") == database.GetInteger("id")
             where backup.GetInteger("database", "repo-key") == database.GetInteger("repo-key")
-            let archive = $"archive/{stanza.GetText("name")}/{database.GetText("version")}-{database.GetInteger("id")}"
             select new BackupInfo(
                 backup.GetText("label") ?? "",
                 DateTimeOffset.FromUnixTimeSeconds(backup.GetInteger("timestamp", "stop") ?? 0),
@@ -314,9 +422,37 @@ public sealed partial class BackupTool : IBackups
             )
             {
                 Major = (int)(ValueParsers.ParseInteger(database.GetText("version")) ?? 0),
-                FirstWalPath =
-                    stanza.GetItems("repo").Count() == 1 ? $"{archive}/{backup.GetText("archive", "start")}" : null,
+                Stored = ParseStoredBackup(stanza, database, backup),
             };
+    }
+
+    private static StoredBackup ParseStoredBackup(JsonElement stanza, JsonElement database, JsonElement backup)
+    {
+        var (name, repositories) = (stanza.GetText("name"), stanza.GetItems("repo").ToList());
+        var isUnreadable = repositories.Exists(repo => repo.GetInteger("status", "code") == UnreadableRepositoryStatus);
+        var archives =
+            from other in stanza.GetItems("db")
+            where $"{other.GetField("system-id")}" == $"{database.GetField("system-id")}"
+            select Locate(other, $"archive/{name}/{other.GetText("version")}-{other.GetInteger("id")}");
+        return new(
+            Locate(database, $"backup/{name}"),
+            [.. backup.GetItems("reference").Select(label => $"{label}")],
+            backup.GetInteger("info", "repository", "delta") ?? 0,
+            HasPageErrors: backup.GetField("error") is { ValueKind: JsonValueKind.True }
+        )
+        {
+            StartLsn = Lsn.TryParse(backup.GetText("lsn", "start"), out var start) ? start : Lsn.Unknown,
+            FirstSegment = GetSegment("start"),
+            LastSegment = GetSegment("stop"),
+            Archives = isUnreadable ? null : [.. archives],
+        };
+
+        // With a single repository in the list, the configured command may already have the option --repo.
+        RepositoryPath Locate(JsonElement entry, string path) =>
+            new(repositories.Count > 1 ? entry.GetInteger("repo-key") : null, path);
+
+        string? GetSegment(string field) =>
+            backup.GetText("archive", field) is { } segment && WalSegment.IsSegmentName(segment) ? segment : null;
     }
 
     private string[]? FindPgBackRest()
@@ -334,11 +470,7 @@ public sealed partial class BackupTool : IBackups
     }
 
     private Task<string> QueryAsync(string[] arguments, CancellationToken cancellationToken) =>
-        RunAsync(
-            [.. PgBackRest, "--output=json", "--log-level-console=off", .. arguments],
-            ListTimeout,
-            cancellationToken
-        );
+        ReadAsync(["--output=json", .. arguments], cancellationToken);
 
     private async Task<string> RunAsync(string[] arguments, TimeSpan timeout, CancellationToken cancellationToken)
     {

@@ -114,10 +114,11 @@ internal sealed class CommitSearch(ArchiveReader archive, WalPosition end, DateT
     /// </summary>
     private async Task<bool> FetchAsync(WalPageReader wal, ulong segment, CancellationToken cancellationToken)
     {
-        var source = _history
-            .Where(line => line.SwitchPoint.Value >= segment + wal.Size)
-            .Select(line => line.ParentTimeline)
-            .FirstOrDefault(Timeline.Max(end.Timeline, wal.Timeline));
+        var source = TimelineHistory.FindTimelineBefore(
+            _history,
+            segment + wal.Size,
+            Timeline.Max(end.Timeline, wal.Timeline)
+        );
         var path = wal.GetSegmentPath(segment);
         File.Delete(path);
         return await archive.FetchAsync(

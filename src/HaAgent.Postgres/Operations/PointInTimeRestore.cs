@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
@@ -29,6 +30,9 @@ internal sealed class PointInTimeRestore : ICutoverData
     private readonly PrivateServer _server;
     private readonly RestoredServer _restored;
     private readonly bool _isInspected;
+
+    /// <summary>Why later backups than the chosen one are not used.</summary>
+    private readonly List<string> _rejections = [];
 
     /// <summary>
     /// The time of the commit at which the recovery stops. PostgreSQL reports only the one before it.
@@ -118,30 +122,26 @@ internal sealed class PointInTimeRestore : ICutoverData
         }
 
         _exchange.CheckLayout();
-        var backup = (await ChooseBackupsAsync(cluster, cancellationToken))[0];
-        var control = await _context.ControlData.ReadAsync(cancellationToken);
-        if (
-            ValueParsers.ParseInteger(control.GetValueOrDefault("Bytes per WAL segment")) is { } segmentBytes
-            && BackupChoice.FindGap(await _tool.ListWalAsync(backup, cancellationToken), _target, segmentBytes)
-                is { } last
-        )
-        {
-            throw new StepFailedException(
-                $"the WAL archive has a gap after {last}; choose a target before it, or after a later backup"
-            );
-        }
-
+        var verdict = await ChooseBackupsAsync(cluster, cancellationToken).FirstOrDefaultAsync(cancellationToken)
+            ?? throw DescribeRejections();
+        var backup = verdict.Backup;
         await new ProgramLocator(_context).FindForBackupAsync(backup.Major, cancellationToken);
         DiskSpace.Require(
             backup.Bytes,
             SpaceRemedy,
             [_exchange.Root, .. (await LocateTablespacesAsync(backup, cancellationToken)).Values]
         );
+        var skipped = verdict.NotChecked is [] ? null : $"not checked: {StepOutcome.Join(verdict.NotChecked)}";
         var source =
             $"{_context.Options.Name} can restore the backup {backup.Label}{(_target.Name is null ? "" : " or an older one")} ({Quantities.FormatBytes(backup.Bytes)})";
         return new()
         {
-            Note = StepOutcome.Join(source, await DescribeLastCommitAsync(cluster, backup, cancellationToken)),
+            Note = StepOutcome.Join(
+                source,
+                await DescribeLastCommitAsync(cluster, verdict, cancellationToken),
+                skipped
+            ),
+            Warning = DescribeChoice(verdict),
             CanBackUp = _tool.CanCreate,
             HasBackup = true,
         };
@@ -149,34 +149,109 @@ internal sealed class PointInTimeRestore : ICutoverData
 
     public async Task<StepOutcome> PrepareAsync(ClusterState cluster, CancellationToken cancellationToken)
     {
-        foreach (var backup in await ChooseBackupsAsync(cluster, cancellationToken))
+        StepFailedException? missedTarget = null;
+        await foreach (var verdict in ChooseBackupsAsync(cluster, cancellationToken))
         {
-            await _exchange.BeginAsync();
-            var tablespaces = (await LocateTablespacesAsync(backup, cancellationToken)).ToDictionary(
-                entry => entry.Key,
-                entry => _exchange.CreateDirectoryFor(entry.Value, "new")
-            );
-            await _tool.RestoreAsync(_server.Data, backup, tablespaces, cancellationToken);
-            _restored.Isolate(tablespaces.Values);
+            var backup = verdict.Backup;
+            if (!await TryRestoreAsync(backup, cancellationToken))
+            {
+                continue;
+            }
+
             if (PgControlFile.Read(_server.Data).SystemIdentifier != cluster.Initialize)
             {
                 throw new StepFailedException($"the backup {backup.Label} belongs to another cluster");
             }
 
-            if (await RecoverToTargetAsync(GetEnd(cluster), backup, cancellationToken))
+            if (await RecoverToTargetAsync(GetEnd(cluster), verdict, cancellationToken))
             {
-                return await ExamineAsync(cluster.Status.Optime, cancellationToken);
+                return await ExamineAsync(cluster, verdict, cancellationToken);
+            }
+
+            // An older backup needs the same WAL, so it helps only if this one may have ended after the target.
+            missedTarget = DescribeExit();
+            if (_target.Name is null && (_target.Lsn is null || backup.Lsn > 0))
+            {
+                break;
             }
         }
 
-        throw DescribeExit();
+        throw missedTarget ?? DescribeRejections();
     }
 
-    private async Task<List<BackupInfo>> ChooseBackupsAsync(ClusterState cluster, CancellationToken cancellationToken)
+    /// <summary>Returns the backups to try, the newest first.</summary>
+    private async IAsyncEnumerable<BackupVerdict> ChooseBackupsAsync(
+        ClusterState cluster,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
     {
+        _rejections.Clear();
         _tool.SystemIdentifier = cluster.Initialize;
-        return BackupChoice.Choose(await _tool.ListAsync(cancellationToken), _target, cluster);
+        var backups = await _tool.ListAsync(cancellationToken);
+        var timeline = GetEnd(cluster).Timeline;
+        var history = _target.Timeline == 0 && timeline == cluster.ClusterTimeline ? cluster.History : null;
+        var reader = new RepositoryReader(_context, _tool, backups, new(timeline, history ?? []));
+        await foreach (var verdict in reader.JudgeAsync(BackupChoice.Select(backups, _target), cancellationToken))
+        {
+            if (verdict.IsOutsideHistory)
+            {
+                continue;
+            }
+
+            if (verdict.Defect is not null && _target.Backup is null)
+            {
+                _rejections.Add($"{verdict.Problem}");
+                continue;
+            }
+
+            if (BackupChoice.FindGapBefore(verdict, _target) is { } gap)
+            {
+                throw new StepFailedException($"{StepOutcome.Join(_rejections.FirstOrDefault(), gap)}");
+            }
+
+            yield return verdict;
+        }
     }
+
+    /// <summary>Only the restore itself finds a file with damaged contents.</summary>
+    private async Task<bool> TryRestoreAsync(BackupInfo backup, CancellationToken cancellationToken)
+    {
+        await _exchange.BeginAsync();
+        Dictionary<string, string> tablespaces;
+        try
+        {
+            tablespaces = (await LocateTablespacesAsync(backup, cancellationToken)).ToDictionary(
+                entry => entry.Key,
+                entry => _exchange.CreateDirectoryFor(entry.Value, "new")
+            );
+            await _tool.RestoreAsync(_server.Data, backup, tablespaces, cancellationToken);
+        }
+        catch (StepFailedException e)
+        {
+            // An older backup would fill the disk again.
+            DiskSpace.Require(bytes: 0, SpaceRemedy, _server.Data);
+            _rejections.Add($"the backup {backup.Label} cannot be restored: {e.Message}");
+            _tool.Warnings.Add(e.Outcome.Detail ?? e.Message);
+            return false;
+        }
+
+        _restored.Isolate(tablespaces.Values);
+        return true;
+    }
+
+    private StepFailedException DescribeRejections() =>
+        new(
+            _rejections is [var latest, ..]
+                ? $"{latest}; see haagentctl backup list, and choose a backup with --backup"
+                : "no backup precedes the target in the history of its timeline; check --timeline and --backup"
+        );
+
+    /// <summary>Returns a warning about the rejected backups and the accepted problem, or null.</summary>
+    private string? DescribeChoice(BackupVerdict verdict) =>
+        StepOutcome.Join(
+            _rejections is [var latest, ..] ? $"{latest}, so {verdict.Backup.Label} is used" : null,
+            verdict.Defect is not null || _target.End ? verdict.Problem : null
+        );
 
     /// <summary>Returns the timeline to follow, and its final checkpoint if an earlier restore has ended it.</summary>
     private WalPosition GetEnd(ClusterState cluster)
@@ -191,7 +266,7 @@ internal sealed class PointInTimeRestore : ICutoverData
     /// </summary>
     private async Task<string?> DescribeLastCommitAsync(
         ClusterState cluster,
-        BackupInfo backup,
+        BackupVerdict verdict,
         CancellationToken cancellationToken
     )
     {
@@ -199,21 +274,20 @@ internal sealed class PointInTimeRestore : ICutoverData
         var data = _context.DataDirectory;
         var identifier = (_context.Readings.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier;
         var command = identifier == cluster.Initialize ? _tool.GetWalCommand(data) : null;
-        if (_target.Time is not { } time || backup.FirstWalPath is not { } first || command is null)
+        if (_target.Time is not { } time || verdict.Backup.Stored?.FirstSegment is not { } first || command is null)
         {
             return null;
         }
 
         using var archive = new ArchiveReader(_context, command, data);
-        var archived = await _tool.ListWalAsync(backup, cancellationToken);
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(TimeSpan.FromSeconds(30));
         CommitSearchResult result;
         try
         {
             result = await new CommitSearch(archive, GetEnd(cluster), time).RunAsync(
-                Path.GetFileName(first),
-                archived,
+                first,
+                verdict.Archive?.Segments ?? [],
                 timeout.Token
             );
         }
@@ -235,10 +309,15 @@ internal sealed class PointInTimeRestore : ICutoverData
     /// <returns>Whether the server has paused at the target.</returns>
     private async Task<bool> RecoverToTargetAsync(
         WalPosition end,
-        BackupInfo backup,
+        BackupVerdict verdict,
         CancellationToken cancellationToken
     )
     {
+        if (_target.End)
+        {
+            await ReachConsistencyAsync(end.Timeline, cancellationToken);
+        }
+
         var values = _restored.Prepare(_target with { Timeline = end.Timeline.Value });
         var search = default(CommitSearchResult);
         if (_target.Time is { } time && _restored.FindFirstSegment() is { } first)
@@ -246,7 +325,7 @@ internal sealed class PointInTimeRestore : ICutoverData
             using var archive = new ArchiveReader(_context, values["restore_command"], _server.Data);
             search = await new CommitSearch(archive, end, time).RunAsync(
                 first,
-                await _tool.ListWalAsync(backup, cancellationToken),
+                verdict.Archive?.Segments ?? [],
                 cancellationToken
             );
         }
@@ -258,7 +337,7 @@ internal sealed class PointInTimeRestore : ICutoverData
         }
 
         values.Remove("recovery_target_time");
-        if (search.LastCommit is { } commit && commit.End.Value > backup.Lsn)
+        if (search.LastCommit is { } commit && commit.End.Value > verdict.Backup.Lsn)
         {
             var hasPaused = await RecoverAsync(
                 new(values) { ["recovery_target_lsn"] = $"{commit.Position}" },
@@ -276,6 +355,19 @@ internal sealed class PointInTimeRestore : ICutoverData
         return await RecoverAsync(new(values) { ["recovery_target"] = "immediate" }, cancellationToken);
     }
 
+    /// <summary>A standby would wait forever, without accepting connections, for WAL that its backup needs.</summary>
+    private async Task ReachConsistencyAsync(Timeline timeline, CancellationToken cancellationToken)
+    {
+        var values = _restored.Prepare(new(Timeline: timeline.Value));
+        values.Remove("recovery_target_name");
+        (values["recovery_target"], values["recovery_target_action"]) = ("immediate", "shutdown");
+        await RecoverAsync(values, cancellationToken);
+        if (!_server.Log.Contains("shutdown at recovery target", StringComparison.Ordinal))
+        {
+            throw DescribeExit();
+        }
+    }
+
     /// <summary>This member's location of a tablespace may differ from that of the member that was backed up.</summary>
     private async Task<Dictionary<string, string>> LocateTablespacesAsync(
         BackupInfo backup,
@@ -291,6 +383,7 @@ internal sealed class PointInTimeRestore : ICutoverData
     /// <returns>Whether the server has paused at the target.</returns>
     private async Task<bool> RecoverAsync(Dictionary<string, string> values, CancellationToken cancellationToken)
     {
+        var isStandby = File.Exists(Path.Join(_server.Data, DataDirectoryReader.StandbySignal));
         await RaiseLimitsAsync(values, cancellationToken);
         do
         {
@@ -303,7 +396,7 @@ internal sealed class PointInTimeRestore : ICutoverData
             {
                 if (
                     ToolMessages.IsRecoveryPaused(_server.Log)
-                    || (_target.End && await IsWaitingForWalAsync(cancellationToken))
+                    || (isStandby && await IsWaitingForWalAsync(cancellationToken))
                 )
                 {
                     return true;
@@ -343,7 +436,11 @@ internal sealed class PointInTimeRestore : ICutoverData
         }
     }
 
-    private async Task<StepOutcome> ExamineAsync(Lsn lastKnown, CancellationToken cancellationToken)
+    private async Task<StepOutcome> ExamineAsync(
+        ClusterState cluster,
+        BackupVerdict verdict,
+        CancellationToken cancellationToken
+    )
     {
         await using var session = await _server.ConnectAsync(Database, cancellationToken);
         var row = (
@@ -364,9 +461,10 @@ internal sealed class PointInTimeRestore : ICutoverData
             defects.Add("the backup has ended after the target, so the data has later commits");
         }
 
-        var isIncomplete = _target.End && Lsn.TryParse($"{row[0]}", out var end) && end < lastKnown;
+        var end = _target.End && Lsn.TryParse($"{row[0]}", out var lsn) ? CheckEnd(cluster, verdict, lsn) : new();
+        var needsInspection = defects.Count > 0 || verdict.Defect is not null || end.NeedsInspection;
         var (access, lockWarning) =
-            _isInspected || defects.Count > 0
+            _isInspected || needsInspection
                 ? await OpenInspectionAsync(session, $"{row[2]}", cancellationToken)
                 : ("", null);
         return new()
@@ -374,11 +472,13 @@ internal sealed class PointInTimeRestore : ICutoverData
             Note = $"The restored data ends at {row[0]}{commit}.{access}",
             Warning = StepOutcome.Join([
                 .. defects,
-                isIncomplete ? $"the last primary had reached {lastKnown}" : null,
+                DescribeChoice(verdict),
+                end.Warning,
                 await databases.DescribeSubscriptionsAsync(),
                 lockWarning,
             ]),
-            NeedsInspection = defects.Count > 0,
+            NotChecked = end.NotChecked,
+            NeedsInspection = needsInspection,
         };
     }
 
@@ -412,6 +512,35 @@ internal sealed class PointInTimeRestore : ICutoverData
             string[] psql = ["psql", "-h", server.SocketDirectory, "-p", $"{PrivateServer.Port}", "-U", user, Database];
             return $" To read it on {_context.Options.Name}, as {Environment.UserName}: {string.Join(' ', psql.Select(ShellArguments.Quote))}";
         }
+    }
+
+    /// <summary>A standby waits at a missing or damaged segment just as it does at the end of the archive.</summary>
+    private StepOutcome CheckEnd(ClusterState cluster, BackupVerdict verdict, Lsn replayed)
+    {
+        // The last record may continue in a segment that was never archived.
+        var wal = WalPageReader.FindLast(Path.Join(_server.Data, "pg_wal"), systemIdentifier: null);
+        var read = (wal is null ? null : new WalRecordReader(wal).FindMissingPage(replayed)) ?? replayed;
+        if (read < verdict.WalEnd)
+        {
+            return ReportLoss($"the WAL is damaged at {replayed}, so the commits up to {verdict.WalEnd} are lost");
+        }
+
+        // A primary is always in a segment that it has not archived, so only a complete one is known to be missing.
+        var end = GetEnd(cluster);
+        var written = end.Timeline == cluster.LastPrimaryTimeline ? cluster.Status.Optime : end.Lsn;
+        if (wal is not null && written.Value / wal.Size > read.Value / wal.Size)
+        {
+            return ReportLoss(
+                $"there is a gap between the restored WAL and {written}, which the last primary had reached"
+            );
+        }
+
+        var subject = verdict.WalEnd.IsKnown
+            ? "commits after the last archived segment"
+            : "whether the archive has later WAL";
+        return new() { NotChecked = subject };
+
+        StepOutcome ReportLoss(string loss) => new() { Warning = loss, NeedsInspection = !_target.AcceptLoss };
     }
 
     private StepFailedException DescribeExit() =>

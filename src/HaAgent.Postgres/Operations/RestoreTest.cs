@@ -39,22 +39,25 @@ public sealed class RestoreTest
         _server = new(context, Path.Join(_root, "data"));
     }
 
-    /// <summary>Checks that there is a backup, and room for it. Changes nothing.</summary>
+    /// <summary>Checks that the latest backup is usable, and that there is room for it. Changes nothing.</summary>
     /// <returns>The latest backup.</returns>
     public async Task<BackupInfo> CheckAsync(CancellationToken cancellationToken)
     {
-        if (await _tool.ListAsync(cancellationToken) is not [.., var latest])
+        var backups = await _tool.ListAsync(cancellationToken);
+        if (await _tool.JudgeLatestAsync(backups, cancellationToken) is not [var verdict, ..])
         {
             throw new StepFailedException("there is no backup; run haagentctl backup create");
         }
 
+        StepFailedException.Require(verdict.Defect is null, $"{verdict.Problem}; run haagentctl backup create");
+        var latest = verdict.Backup;
         RequireTrustedParent();
         DiskSpace.Require(latest.Bytes, SpaceRemedy, _root);
         return latest;
     }
 
     /// <summary>Recovers up to the restore point, so that a gap in the archive is a failure.</summary>
-    public async Task RunAsync(string restorePoint, CancellationToken cancellationToken)
+    public async Task<StepOutcome> RunAsync(string restorePoint, CancellationToken cancellationToken)
     {
         await CleanUpAsync();
         var latest = await CheckAsync(cancellationToken);
@@ -66,6 +69,7 @@ public sealed class RestoreTest
             await _tool.RestoreAsync(_server.Data, latest, tablespaces: [], cancellationToken);
             await RecoverAsync(restorePoint, cancellationToken);
             await RunQueryAsync(cancellationToken);
+            return new() { NotChecked = $"other backups than {latest.Label}" };
         }
         finally
         {

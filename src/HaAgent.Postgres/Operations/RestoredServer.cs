@@ -16,6 +16,13 @@ internal sealed class RestoredServer(ServerContext context, BackupTool tool, Pri
     /// <summary>The name under which <c>postgresql.auto.conf</c> is kept from taking effect.</summary>
     public const string SavedAutoConf = "postgresql.auto.conf.restored";
 
+    private static readonly string[] IncompleteBackupMessages =
+    [
+        "could not locate required checkpoint record",
+        "could not find redo location",
+        "WAL ends before end of online backup",
+    ];
+
     /// <summary>Undoes the restriction of <see cref="Isolate"/>.</summary>
     public static void PermitLinks(string data)
     {
@@ -97,6 +104,8 @@ internal sealed class RestoredServer(ServerContext context, BackupTool tool, Pri
             var log when log.Contains("could not restore file", StringComparison.Ordinal) =>
                 "the WAL archive cannot be read",
             var log when log.Contains("recovery ended before", StringComparison.Ordinal) => missedTarget,
+            var log when IncompleteBackupMessages.Any(log.Contains) =>
+                "WAL that the backup needs is missing or damaged; use another backup",
             _ => "the restored server does not start",
         };
         var lines = server.Log.Split('\n').Where(line => !line.Contains("restored log file", StringComparison.Ordinal));

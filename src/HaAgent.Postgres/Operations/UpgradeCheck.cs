@@ -98,6 +98,7 @@ internal sealed class UpgradeCheck(ServerContext context, NewPrograms programs, 
             if (cluster.LeaderName.Value == context.Options.Name)
             {
                 await CheckReplicationAsync(cluster, allowSlotLoss, cancellationToken);
+                await CheckBackupAsync(cancellationToken);
                 await RunPgUpgradeCheckAsync(user, cancellationToken);
                 rehearsal = await new UpgradeRehearsal(context, programs, _server, user).RunAsync(cancellationToken);
             }
@@ -191,6 +192,15 @@ internal sealed class UpgradeCheck(ServerContext context, NewPrograms programs, 
         );
 
         static bool IsTlsPath(string name) => name.Split('_') is ["ssl", .., "file" or "dir"];
+    }
+
+    private async Task CheckBackupAsync(CancellationToken cancellationToken)
+    {
+        var backups = tool.CanList ? await tool.ListAsync(cancellationToken) : [];
+        if (await tool.JudgeLatestAsync(backups, cancellationToken) is [.., { Problem: { } problem }])
+        {
+            _warnings.Add($"the present data cannot be restored ({problem}), so run haagentctl backup create first");
+        }
     }
 
     private async Task CheckPgBackRestAsync(CancellationToken cancellationToken)

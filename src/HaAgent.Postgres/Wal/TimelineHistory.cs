@@ -51,6 +51,15 @@ internal static class TimelineHistory
             : null;
     }
 
+    /// <summary>Returns the timeline that has written the WAL just before an LSN.</summary>
+    /// <param name="last">The timeline to which the history leads.</param>
+    public static Timeline FindTimelineBefore(IEnumerable<HistoryLine> history, ulong lsn, Timeline last)
+    {
+        // After a restore to a time before a switch point, the later line has the lower LSN, and overrides the other.
+        var later = history.Reverse().TakeWhile(line => line.SwitchPoint.Value >= lsn);
+        return later.LastOrDefault()?.ParentTimeline ?? last;
+    }
+
     private static bool TryParseTimeline(string text, out uint id) =>
         Digits.TryParse(text, out id) && id is > 0 and < Timeline.MaxId;
 

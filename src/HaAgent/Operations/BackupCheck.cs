@@ -13,7 +13,15 @@ namespace HaAgent.Operations;
 /// <summary>On the leader, judges the last backup in the repository, and the last restore test.</summary>
 internal sealed class BackupCheck(FeatureContext agent)
 {
+    /// <summary>A check must end within 7 s. The judgment of a large repository continues in the background.</summary>
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
+
+    /// <summary>Limits the requests to a repository whose judgment takes longer than that.</summary>
+    private static readonly TimeSpan SlowInterval = TimeSpan.FromMinutes(10);
+
     private volatile BackupInfo? _latest;
+    private Judgment? _slow;
+    private Judgment? _finished;
 
     public async Task<IEnumerable<Finding>> RunAsync(CheckContext check)
     {
@@ -21,13 +29,24 @@ internal sealed class BackupCheck(FeatureContext agent)
         if (!check.IsLeader || !tool.CanList)
         {
             _latest = null;
-            return check.IsLeader ? [FindingCatalog.BackupMissing.Ok("base backups are not checked")] : [];
+            Finding[] facts =
+            [
+                FindingCatalog.BackupMissing.Ok("base backups are not checked"),
+                FindingCatalog.RestoreTestOld.Ok(
+                    "no restore test runs without pgBackRest or haagent.backup.list_command"
+                ),
+                FindingCatalog.BackupUnusable.Ok("not checked: the continuity of the WAL archive"),
+            ];
+            return check.IsLeader ? facts : [];
         }
 
         try
         {
-            _latest = (await tool.ListAsync(CancellationToken.None)).LastOrDefault();
-            return [JudgeBackup(_latest, check), JudgeTest(check.Status.LastCluster?.Operations, check)];
+            var verdicts = await JudgeAsync(tool);
+            _latest = verdicts.Find(verdict => verdict.Defect is null)?.Backup;
+            var findings = RepositoryFindings.Describe(verdicts, check.Commands).ToList();
+            findings.Add(JudgeTest(check.Status.LastCluster?.Operations, check));
+            return _latest is { } latest ? findings.Append(JudgeAge(latest.FinishedAt, check)) : findings;
         }
         catch (StepFailedException e)
         {
@@ -60,22 +79,51 @@ internal sealed class BackupCheck(FeatureContext agent)
         }
     }
 
-    private Finding JudgeBackup(BackupInfo? latest, CheckContext check)
+    private async Task<List<BackupVerdict>> JudgeAsync(BackupTool tool)
     {
-        const string Advice = "Take a backup, and check haagent.backup_schedule.";
-        var command = check.Commands.CreateBackup();
-        return latest?.FinishedAt switch
+        var (now, timeout) = (agent.Clock.GetUtcNow(), Task.Delay(MaxWait, agent.Clock));
+        var backups = await tool.ListAsync(CancellationToken.None);
+        if (backups is not [.., var last])
         {
-            null => FindingCatalog.BackupMissing.Warning("there is no base backup", Advice, command),
-            { } time when IsOld(time, check) => FindingCatalog.BackupOld.Warning(
+            return [];
+        }
+
+        if (_slow is { Verdicts.IsCompleted: true } slow)
+        {
+            _finished = slow;
+            _slow = slow.LastLabel == last.Label && now - slow.StartedAt < SlowInterval ? slow : null;
+        }
+
+        if (_slow is null)
+        {
+            var started = new Judgment(last.Label, now, tool.JudgeLatestAsync(backups, CancellationToken.None));
+            if (await Task.WhenAny(started.Verdicts, timeout) != timeout)
+            {
+                _finished = started;
+                return await started.Verdicts;
+            }
+
+            _slow = started;
+        }
+
+        if (_finished is not { } finished || finished.LastLabel != last.Label)
+        {
+            return [new(last) { NotChecked = ["the backup and the WAL archive, which are still being listed"] }];
+        }
+
+        var changes = $"the repository's changes of the last {FormatAge(finished.StartedAt)}";
+        return (await finished.Verdicts).ConvertAll(old => old with { NotChecked = [.. old.NotChecked, changes] });
+    }
+
+    private Finding JudgeAge(DateTimeOffset time, CheckContext check) =>
+        IsOld(time, check)
+            ? FindingCatalog.BackupOld.Warning(
                 "the last backup is older than haagent.backup.max_age",
                 FormatAge(time),
-                Advice,
-                command
-            ),
-            { } time => FindingCatalog.BackupOld.Ok($"the last backup is {FormatAge(time)} old"),
-        };
-    }
+                "Take a backup, and check haagent.backup_schedule.",
+                check.Commands.CreateBackup()
+            )
+            : FindingCatalog.BackupOld.Ok($"the last backup is {FormatAge(time)} old");
 
     private Finding JudgeTest(OperationRecords? record, CheckContext check)
     {
@@ -95,8 +143,16 @@ internal sealed class BackupCheck(FeatureContext agent)
                 "Run a test, and check haagent.backup_schedule.",
                 command
             ),
-            { VerifiedAt: { } time } => FindingCatalog.RestoreTestOld.Ok($"a restore was tested {FormatAge(time)} ago"),
-            _ => FindingCatalog.RestoreTestOld.Ok("no restore has been tested"),
+            { VerifiedAt: { } time } => FindingCatalog.RestoreTestOld.Ok(
+                $"a restore last worked {FormatAge(time)} ago"
+            ),
+            _ when check.Status.Settings.Standby is not null => FindingCatalog.RestoreTestOld.Ok(
+                "no restore test runs in a standby cluster"
+            ),
+            _ when isScheduled => FindingCatalog.RestoreTestOld.Ok("the scheduled restore test has not run yet"),
+            _ => FindingCatalog.RestoreTestOld.Ok(
+                "no restore test runs, because haagent.backup_schedule.verify is not set"
+            ),
         };
     }
 
@@ -105,4 +161,6 @@ internal sealed class BackupCheck(FeatureContext agent)
 
     private string FormatAge(DateTimeOffset time) =>
         Quantities.FormatSeconds((agent.Clock.GetUtcNow() - time).TotalSeconds);
+
+    private sealed record Judgment(string LastLabel, DateTimeOffset StartedAt, Task<List<BackupVerdict>> Verdicts);
 }

@@ -120,10 +120,13 @@ internal sealed class OperationEndpoints(OperationService service, FeatureContex
 
     private async Task<HttpReply> ListBackupsAsync(HttpRequest request)
     {
-        await AuthorizeAndReadAsync(request);
+        var cluster = await AuthorizeAndReadAsync(request);
         try
         {
-            var backups = await service.Backups.ListAsync(request.GetStoppingToken());
+            var backups = await service.Backups.ListWithStatusAsync(
+                cluster.LastPrimaryTimeline,
+                request.GetStoppingToken()
+            );
             return HttpReply.Ok(backups, OperationJson.Default.BackupInfoArray);
         }
         catch (StepFailedException e)

@@ -27,10 +27,13 @@ public class BackupTests : DoctorTestBase
         await leader.QueryAsync("CREATE TABLE t AS SELECT true");
         await RunAsync(Verify);
         Assert.Equal("yes", (await WaitForOnlyProblemsAsync()).GetAnswer("restore"));
+        Assert.Matches("a restore last worked .* ago; not checked: ", (await Cluster.Ctl.RunAsync(["doctor"])).Out);
+        await RunAsync("backup list", expected: "| complete |");
         Assert.NotEmpty(await GetMetricAsync(leader, "haagent_backup_timestamp_seconds"));
         Assert.Equal(["00000002.history"], FindInArchive("*.history").Select(Path.GetFileName));
 
         File.Delete(FindInArchive("000000020*").Order().Last());
+        await WaitForProblemsAsync("archive_gap");
         await RunAsync(Verify, exitCode: 1, "the WAL archive has a gap");
         Assert.Empty(Cluster.Nodes.SelectMany(node => Directory.GetDirectories(node.RootDirectory, "haagent-verify*")));
     }

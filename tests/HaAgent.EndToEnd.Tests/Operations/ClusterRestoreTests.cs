@@ -76,6 +76,8 @@ public class ClusterRestoreTests : OperationsTestBase
         await RunAsync("restore --force --to-end", exitCode: 1, "the WAL archive cannot be read");
         Array.ForEach(files, File.Delete);
         await RunAsync("restore --dry-run --to-end", exitCode: 1, "has a gap after");
+        await RunAsync("restore --force --to-end --accept-loss", expected: "not checked: a restore of the new backup");
+        await AssertEverywhereAsync(Rows, "1,2,3");
     }
 
     [Fact]

@@ -1,4 +1,3 @@
-using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Postgres.Operations;
 
@@ -8,52 +7,24 @@ public class BackupChoiceTests
 {
     private static readonly DateTimeOffset Noon = new(2030, 1, 1, 12, 0, 0, TimeSpan.Zero);
 
-    [Theory]
-    [InlineData(0u, "before")]
-    [InlineData(1u, "discarded")]
-    public void SkipsABackupOfDiscardedCommits_UnlessItsTimelineIsNamed(uint timeline, string expected)
+    [Fact]
+    public void SelectsTheNamedBackup_OnlyIfItPrecedesTheTarget()
     {
-        var cluster = new ClusterState { History = [new(new(1), new(200), "at restore point", null, null)] };
-        BackupInfo[] backups =
-        [
-            new("before", Noon, Timeline: 1, Lsn: 100),
-            new("discarded", Noon, Timeline: 1, Lsn: 300),
-        ];
+        BackupInfo[] backups = [new("a", Noon, Lsn: 100), new("b", Noon, Lsn: 200), new("c", Noon, Lsn: 300)];
 
-        var chosen = BackupChoice.Choose(backups, new(End: true, Timeline: timeline), cluster);
-
-        Assert.Equal(expected, Assert.Single(chosen).Label);
+        Assert.Equal(backups[..2], BackupChoice.Select(backups, new(Lsn: 250)));
+        Assert.Equal(backups[..1], BackupChoice.Select(backups, new(Lsn: 250) { Backup = "a" }));
+        Assert.Throws<StepFailedException>(() => BackupChoice.Select(backups, new(Lsn: 250) { Backup = "c" }));
     }
 
-    [Theory]
-    [InlineData(3u, 900ul, true)]
-    [InlineData(1u, 200ul, true)]
-    [InlineData(1u, 201ul, false)]
-    [InlineData(2u, 100ul, false)]
-    [InlineData(4u, 900ul, false)]
-    public void BackupIsInTheHistory_OnlyUpToTheSwitchPoint(uint timeline, ulong lsn, bool expected)
+    [Fact]
+    public void FindsOnlyAGapBeforeTheTarget()
     {
-        HistoryLine[] history = [new(new(1), new(200), "no recovery target specified", null, null)];
-        var backup = new BackupInfo("full", Noon, Timeline: timeline, Lsn: lsn);
+        var verdict = new BackupVerdict(new("a", Noon)) { Gap = new("segment", new(200), Noon) };
+        RestoreTarget[] before = [new(Noon.AddMinutes(-1)), new(Lsn: 199), new(End: true) { AcceptLoss = true }];
+        RestoreTarget[] after = [new(Noon.AddMinutes(1)), new(Lsn: 200), new(End: true)];
 
-        Assert.Equal(expected, BackupChoice.IsInHistoryOf(backup, timeline: 3, history));
-    }
-
-    [Theory]
-    [InlineData("000000010000000100000000", 60, false)]
-    [InlineData("0000000200000000000000FF", 60, false)]
-    [InlineData("000000010000000100000001", 60, true)]
-    [InlineData("000000010000000100000001", -60, false)]
-    public void FindsOnlyAGapBeforeTheTarget(string next, int targetSeconds, bool isGap)
-    {
-        const string First = "0000000100000000000000FF";
-
-        var gap = BackupChoice.FindGap(
-            [(First, Noon), (next, Noon.AddHours(1))],
-            new(Noon.AddSeconds(targetSeconds)),
-            16 << 20
-        );
-
-        Assert.Equal(isGap ? First : null, gap);
+        Assert.All(before, target => Assert.Null(BackupChoice.FindGapBefore(verdict, target)));
+        Assert.All(after, target => Assert.NotNull(BackupChoice.FindGapBefore(verdict, target)));
     }
 }

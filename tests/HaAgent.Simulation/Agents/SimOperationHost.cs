@@ -55,7 +55,8 @@ internal sealed class SimOperationHost(
         public IBackups Backups => this;
         public ICutoverData Cutover => data;
         public IUpgradeData Upgrade => data;
-        public bool DetectsRestores => true;
+
+        public Task<bool> CanExtendLastBackupAsync(CancellationToken cancellationToken) => Task.FromResult(true);
 
         public Task CheckCommitAsync(CancellationToken cancellationToken) => data.WorkAsync(cancellationToken);
 
@@ -72,21 +73,25 @@ internal sealed class SimOperationHost(
 
         public Task CheckAsync(CancellationToken cancellationToken) => data.WorkAsync(cancellationToken);
 
-        public async Task CreateAsync(BackupType type, bool mayExpire, CancellationToken cancellationToken)
+        public async Task<StepOutcome> CreateAsync(BackupType type, bool mayExpire, CancellationToken cancellationToken)
         {
             do
             {
                 await data.WorkAsync(cancellationToken);
             } while (cutovers.IsBackupSlow);
+            return new();
         }
 
-        public Task<bool?> HasBackupAsync(ClusterGeneration generation, CancellationToken cancellationToken) =>
-            Task.FromResult<bool?>(null);
+        public Task<StepOutcome> FindBackupAsync(ClusterGeneration generation, CancellationToken cancellationToken) =>
+            Task.FromResult(new StepOutcome());
 
         public Task CheckRestoreTestAsync(CancellationToken cancellationToken) => data.WorkAsync(cancellationToken);
 
-        public Task TestRestoreAsync(string restorePoint, CancellationToken cancellationToken) =>
-            data.WorkAsync(cancellationToken);
+        public async Task<StepOutcome> TestRestoreAsync(string restorePoint, CancellationToken cancellationToken)
+        {
+            await data.WorkAsync(cancellationToken);
+            return new();
+        }
 
         public Task<bool> IsArchivingAsync(CancellationToken cancellationToken) => Task.FromResult(true);
 

@@ -1,0 +1,59 @@
+using HaAgent.Model.Findings;
+using HaAgent.Model.Operations;
+
+namespace HaAgent.Postgres.Operations;
+
+/// <summary>Turns the verdicts on the latest backups into findings. It does no I/O.</summary>
+public static class RepositoryFindings
+{
+    /// <summary>Returns the faults, and a fact that names what was not checked.</summary>
+    /// <param name="verdicts">The result of <see cref="BackupTool.JudgeLatestAsync"/>.</param>
+    public static IEnumerable<Finding> Describe(List<BackupVerdict> verdicts, AdviceCommands commands)
+    {
+        const string ArchiveAdvice = "Take a backup, or archive the file again. Then find out why it was lost.";
+        var command = commands.CreateBackup();
+        if (verdicts is not [.., { Defect: null } usable])
+        {
+            yield return FindingCatalog.BackupMissing.Warning(
+                verdicts is [] ? "there is no base backup" : "no base backup is usable",
+                verdicts.FirstOrDefault()?.Problem,
+                "Take a backup, and check haagent.backup_schedule.",
+                command
+            );
+            yield break;
+        }
+
+        if (verdicts[0].Defect is not null)
+        {
+            yield return FindingCatalog.BackupUnusable.Warning(
+                "a restore would need an older backup than the last one",
+                verdicts[0].Problem,
+                "Take a full backup. After page checksum errors, first switch over to a member with intact data.",
+                command
+            );
+        }
+
+        if (usable.Gap is { } gap)
+        {
+            yield return FindingCatalog.ArchiveGap.Critical(
+                "the WAL archive has a gap after the last usable backup",
+                $"a recovery from {usable.Backup.Label} stops at {gap.File}",
+                ArchiveAdvice,
+                command
+            );
+        }
+        else if (usable.MissingEarlierHistory is { } file)
+        {
+            yield return FindingCatalog.ArchiveGap.Warning(
+                "the WAL archive lacks a history file, so a recovery to the timeline \"latest\" would end too early",
+                file,
+                ArchiveAdvice,
+                command
+            );
+        }
+
+        yield return FindingCatalog.BackupUnusable.Ok(
+            $"not checked: {StepOutcome.Join([.. usable.NotChecked, BackupVerdict.FileContents])}"
+        );
+    }
+}
