@@ -2,6 +2,7 @@ using HaAgent.Model.Operations;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Provisioning;
 using HaAgent.Postgres.Runtime;
 using HaAgent.Postgres.Sql;
 using Npgsql;
@@ -67,7 +68,7 @@ internal sealed class InspectionCopy(ServerContext context, PrivateServer origin
         var tablespaces = ListTablespaces(Server)
             .Select(entry => entry.Target)
             .Where(target => target.EndsWith(Suffix, StringComparison.Ordinal));
-        new DurableFiles().Delete(tablespaces.Append(Server.Data));
+        new DurableFiles().Delete(UnusedData.Verify(context, Server.Data), tablespaces.Append(Server.Data));
     }
 
     private static IEnumerable<(string Oid, string Target)> ListTablespaces(PrivateServer server)
