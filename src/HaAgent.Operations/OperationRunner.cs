@@ -1,6 +1,7 @@
 using System.Text.Json;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
+using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Operations.Execution;
 using HaAgent.Operations.Plans;
@@ -135,7 +136,17 @@ public sealed class OperationRunner(OperationSlot slot, LocalMember member, IOpe
                 ApprovalTimeout
             );
             await type.CheckEvidenceAsync(step);
-            outcome = await type.ExecuteAsync(step);
+            outcome = await ProgressMonitor.RunAsync(
+                step.Tools.Probe,
+                () => step.Tools.StallTimeout < type.MaxStallTime ? step.Tools.StallTimeout : type.MaxStallTime,
+                member.Clock,
+                token => type.ExecuteAsync(step with { Cancellation = token }),
+                cancellationToken
+            );
+        }
+        catch (StalledException e)
+        {
+            outcome = new(e.Message);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {

@@ -97,6 +97,7 @@ public enum ReasonId
     PermissionDenied,
     LockHeldDuringRepair,
     JobCanceledForElection,
+    JobSourceLost,
 
     // Preconditions
     DuplicateMemberName,

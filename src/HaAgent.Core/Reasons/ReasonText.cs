@@ -78,6 +78,7 @@ public static class ReasonText
             PermissionDenied =>
                 "no running primary of this cluster is known, so the local data directory is not changed",
             JobCanceledForElection => $"canceling {facts.Text} because the cluster has no leader",
+            JobSourceLost => $"canceling {facts.Text} because its source sends nothing, and {facts.Node} is the leader",
             LockHeldDuringRepair => $"released leader key because a job is changing the data directory: {facts.Text}",
             DirectoryUnreadable => $"data directory is not accessible: {facts.Text}",
             DirectoryInvalid =>

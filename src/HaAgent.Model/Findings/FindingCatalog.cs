@@ -49,6 +49,7 @@ public static class FindingCatalog
     public static readonly FindingKind PromotionDelayed = Add("promotion_delayed", Writes);
     public static readonly FindingKind StartFailed = Add("start_failed", Writes);
     public static readonly FindingKind StartupStalled = Add("startup_stalled", Writes);
+    public static readonly FindingKind WorkStalled = Add("work_stalled", Failover);
     public static readonly FindingKind CommitsBlocked = Add("commits_blocked", Writes, Shared);
     public static readonly FindingKind NoSyncStandby = Add("no_sync_standby", Failover, Shared);
     public static readonly FindingKind StandbyNameAmbiguous = Add("standby_name_ambiguous", Failover);

@@ -15,6 +15,12 @@ public interface IStepTools
 
     IUpgradeData Upgrade { get; }
 
+    /// <summary>Observes the programs and the statements that the step runs.</summary>
+    IWorkProbe Probe { get; }
+
+    /// <summary>The present value of <c>haagent.stall_timeout</c>.</summary>
+    TimeSpan StallTimeout { get; }
+
     /// <summary>
     /// Commits a write on a new connection, and waits for the synchronous standbys as a client would.
     /// </summary>

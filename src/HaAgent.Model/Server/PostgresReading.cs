@@ -34,6 +34,9 @@ public sealed record PostgresReading(DataDirectory Directory, ServerProcess Proc
     /// </summary>
     public StartupProgress? Startup { get; init; }
 
+    /// <summary>The steps and jobs that have shown no progress in their last sample.</summary>
+    public ImmutableArray<Stall> Stalls { get; init; } = [];
+
     /// <summary>
     /// Whether SIGKILL is pending for every remaining process of the server. A process that is blocked on a hung disk
     /// exits only when the disk responds, but it never runs again, so it cannot acknowledge a commit.

@@ -78,6 +78,12 @@ public static class ScriptSchema
     /// <summary>The time after which a callback or <c>before_stop</c> is killed.</summary>
     public static readonly Setting<TimeSpan> Timeout = LocalSection.Add("script_timeout", Duration(1), 60);
 
+    /// <summary>
+    /// How long a backup, restore, upgrade, rewind or replica creation may make
+    /// <see href="docs/operate/runbooks.md#work-that-makes-no-progress">no progress</see>.
+    /// </summary>
+    public static readonly Setting<TimeSpan> StallTimeout = LocalSection.Add("stall_timeout", Duration(1), 300);
+
     internal static Setting<string[]?> GetCallback(CallbackKind kind) =>
         kind switch
         {

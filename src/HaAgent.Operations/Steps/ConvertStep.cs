@@ -13,6 +13,8 @@ internal abstract class ConvertStep : StepType
 
     public override bool DiscardsData => true;
 
+    public override TimeSpan MaxStallTime => OutageStallTime;
+
     /// <param name="complete">Adds what is specific to the kind of operation.</param>
     protected static async Task<StepOutcome> ConvertAsync(
         StepContext step,

@@ -14,6 +14,8 @@ internal sealed class LinkReplicaStep : AfterCutoverStep
 
     public override bool DiscardsData => true;
 
+    public override TimeSpan MaxStallTime => OutageStallTime;
+
     public override string Describe(string member) => $"upgrade {member} without copying its user data";
 
     internal override async Task<StepOutcome?> ExecuteAsync(StepContext step)

@@ -8,6 +8,12 @@ public abstract class StepType
 {
     public const int MaxAttempts = 3;
 
+    /// <summary>The <see cref="MaxStallTime"/> of a step for which clients wait.</summary>
+    protected static readonly TimeSpan OutageStallTime = TimeSpan.FromMinutes(2);
+
+    /// <summary>How long the step may make no progress, even if <c>haagent.stall_timeout</c> is longer.</summary>
+    public virtual TimeSpan MaxStallTime => TimeSpan.MaxValue;
+
     /// <summary>Whether the step changes nothing, so that a dry run can execute it.</summary>
     public virtual bool IsCheck => false;
 

@@ -20,11 +20,6 @@ namespace HaAgent.Postgres.Bootstrapping;
 /// </remarks>
 internal sealed class ArchiveRecovery(ServerContext context)
 {
-    /// <summary>
-    /// The timeout of the recovery. It is effectively unlimited, because the amount of WAL is unknown. Canceling the
-    /// bootstrap stops the recovery.
-    /// </summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromDays(7);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
 
@@ -81,10 +76,12 @@ internal sealed class ArchiveRecovery(ServerContext context)
         {
             Environment = environment,
             OnErrorLine = ReportServerMessage,
+            GetWait = () => _isPaused ? CommandWait.Operator : CommandWait.None,
         };
         PgLog.RecoveryStarted(context.Log, context.DataDirectory);
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var serverExit = context.Runner.RunAsync(command, Timeout, cancellation.Token);
+        var probe = new WorkProbe(context, "the recovery of the backup") { MayPoll = true };
+        var serverExit = probe.RunAsync(command, cancellation.Token);
         try
         {
             var wasShutdownRequested = await RequestShutdownAfterPromotionAsync(serverExit);

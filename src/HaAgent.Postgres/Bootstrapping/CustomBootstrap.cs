@@ -86,10 +86,11 @@ internal sealed class CustomBootstrap(
     private async Task<string?> RestoreAndRecoverAsync(BootstrapMethod method, CancellationToken cancellationToken)
     {
         var options = context.Options;
-        var progressMonitor = new CopyProgressMonitor(context);
+        var reporter = new CopySizeReporter(context);
         if (
-            await progressMonitor.RunAsync(
+            await reporter.RunAsync(
                 token => RunCommandAsync(method, token),
+                isCustom: true,
                 hasExistingFiles: false,
                 cancellationToken
             ) is

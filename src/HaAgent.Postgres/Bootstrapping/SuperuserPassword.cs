@@ -16,8 +16,6 @@ namespace HaAgent.Postgres.Bootstrapping;
 /// </remarks>
 internal static class SuperuserPassword
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromHours(12);
-
     /// <summary>Runs the single-user backend and sets the password, if one is configured.</summary>
     /// <param name="isWalReplayed">
     /// Whether WAL has already been replayed. If not, the backend runs even without a configured password, in order to
@@ -64,7 +62,7 @@ internal static class SuperuserPassword
             Environment = context.PrepareServerEnvironment(),
             Input = hasPassword ? PostgresQueries.EnsureRole(user, "SUPERUSER LOGIN") + ";\n\n" : "",
         };
-        var result = await context.Runner.RunAsync(command, Timeout, cancellationToken);
+        var result = await new WorkProbe(context, "the crash recovery").RunAsync(command, cancellationToken);
         await context.Postmaster.Exited;
         return result.Succeeded
             ? null

@@ -19,9 +19,6 @@ public sealed partial class BackupTool : IBackups
     /// <summary>Marks the processes that the next agent must kill before it repeats the step.</summary>
     internal const string MarkerVariable = "HAAGENT_BACKS_UP";
 
-    /// <summary>In effect, no limit. The operator can abort the operation.</summary>
-    internal static readonly TimeSpan LongTimeout = TimeSpan.FromDays(20);
-
     private const string ShowWarnings = "--log-level-console=warn";
     private const string UntestedBackup = "a restore of the new backup";
     private const string UnlistedBackup = "the new backup, because haagent.backup.list_command is not set";
@@ -292,13 +289,13 @@ public sealed partial class BackupTool : IBackups
         var custom = CreateCommand;
         if (custom is null && isFirst)
         {
-            await RunAsync([.. PgBackRest, "stanza-create"], LongTimeout, cancellationToken);
+            await RunAsync([.. PgBackRest, "stanza-create"], ProcessRunner.UntilStalled, cancellationToken);
         }
 
         await RunAsync(
             Expand(Expand(custom, "%t", name), "%e", mayExpire ? "--expire-auto" : "--no-expire-auto")
                 ?? [.. PgBackRest, $"--type={name}", .. options, ShowWarnings, "backup"],
-            LongTimeout,
+            ProcessRunner.UntilStalled,
             cancellationToken
         );
     }
@@ -329,7 +326,7 @@ public sealed partial class BackupTool : IBackups
                     ShowWarnings,
                     "restore",
                 ],
-            LongTimeout,
+            ProcessRunner.UntilStalled,
             cancellationToken
         );
 
@@ -376,7 +373,7 @@ public sealed partial class BackupTool : IBackups
         );
 
     internal Task UpgradeStanzaAsync(CancellationToken cancellationToken) =>
-        RunAsync([.. PgBackRest, ShowWarnings, "stanza-upgrade"], LongTimeout, cancellationToken);
+        RunAsync([.. PgBackRest, ShowWarnings, "stanza-upgrade"], ProcessRunner.UntilStalled, cancellationToken);
 
     /// <summary>Returns a <c>restore_command</c> that shares no spool with the server; null for another tool.</summary>
     /// <remarks>PostgreSQL would take any exit code up to 125 for the end of the archive.</remarks>
@@ -478,6 +475,7 @@ public sealed partial class BackupTool : IBackups
         {
             Environment = new Dictionary<string, string> { [MarkerVariable] = _context.DataDirectory },
             MaxOutputLength = 64 << 20,
+            GetWait = () => CommandWait.OtherHost,
         };
         var result = await _context.Runner.RunAsync(command, timeout, cancellationToken);
         if (result.Succeeded)

@@ -113,7 +113,7 @@ internal sealed class InspectionCopy(ServerContext context, PrivateServer origin
         {
             Environment = new Dictionary<string, string> { [BackupTool.MarkerVariable] = context.DataDirectory },
         };
-        var result = await context.Runner.RunAsync(command, BackupTool.LongTimeout, cancellationToken);
+        var result = await context.Runner.RunAsync(command, ProcessRunner.UntilStalled, cancellationToken);
         StepFailedException.Require(result.Succeeded, result.ErrorSummary);
     }
 

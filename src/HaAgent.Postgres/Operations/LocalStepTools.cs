@@ -19,6 +19,10 @@ internal sealed class LocalStepTools(ServerContext context, JsonObject settings,
 
     public IBackups Backups => _tool;
 
+    public IWorkProbe Probe { get; } = new WorkProbe(context, $"the {operation.Request}", operation.Slot);
+
+    public TimeSpan StallTimeout => context.Options.StallTimeout;
+
     public ICutoverData Cutover =>
         operation.Request.Kind == OperationKind.Upgrade ? Upgrade : new PointInTimeRestore(context, _tool, operation);
 

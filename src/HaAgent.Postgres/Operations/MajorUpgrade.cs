@@ -54,7 +54,7 @@ internal sealed class MajorUpgrade(
         var rows = new List<object?[]>();
         foreach (var database in await ListDatabasesAsync(context, cancellationToken))
         {
-            await using var session = await context.ConnectAsync(BackupTool.LongTimeout, cancellationToken, database);
+            await using var session = await context.ConnectForLongWorkAsync(database, cancellationToken);
             foreach (var statement in statements)
             {
                 rows.AddRange(await session.QueryAsync(statement));

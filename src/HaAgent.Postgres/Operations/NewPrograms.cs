@@ -101,7 +101,7 @@ internal sealed partial class NewPrograms(ServerContext context, int major)
                     "-c statement_timeout=0 -c lock_timeout=0 -c default_transaction_read_only=off -c role=none",
             },
         };
-        var result = await context.Runner.RunAsync(command, BackupTool.LongTimeout, cancellationToken);
+        var result = await context.Runner.RunAsync(command, ProcessRunner.UntilStalled, cancellationToken);
         var output = result.Output + result.Error;
         if (!result.Succeeded)
         {

@@ -21,6 +21,9 @@ internal sealed class PrivateServer(ServerContext context, string data)
 {
     public const int Port = 5432;
 
+    /// <summary>pg_ctl cannot wait without a limit, and multiplies this number by ten.</summary>
+    private const int MaxPgCtlTimeoutSeconds = int.MaxValue / 10;
+
     private const int LoginTimeoutSeconds = 120;
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan ImmediateShutdownTimeout = TimeSpan.FromSeconds(10);
@@ -104,12 +107,12 @@ internal sealed class PrivateServer(ServerContext context, string data)
         await RemoveAsync();
         PrivateDirectory.Create(SocketDirectory);
         File.Delete(LogFile);
-        var timeout = $"--timeout={(int)BackupTool.LongTimeout.TotalSeconds}";
+        var timeout = $"--timeout={MaxPgCtlTimeoutSeconds}";
         var command = new Command(
             context.Configuration.GetToolPath("pg_ctl", binDirectory),
             ["start", "-D", data, "-l", LogFile, timeout, "-o", $"{GetOptions()} {options}"]
         );
-        await context.Runner.RunAsync(command, BackupTool.LongTimeout, cancellationToken);
+        await context.Runner.RunAsync(command, ProcessRunner.UntilStalled, cancellationToken);
     }
 
     /// <inheritdoc cref="ProgramLocator.FindForBackupAsync"/>
@@ -135,10 +138,11 @@ internal sealed class PrivateServer(ServerContext context, string data)
 
         // The owner of a database can set its search_path, and must not choose the functions that a superuser calls.
         settings ??= SessionSettings.ForAgent(PostgresVersion.Unknown, isSuperuser: true);
+        AddToCurrentWork();
         return SqlSession.OpenAsync(
             PostgresConnections.GetPlainSource(SocketDirectory, Port, user, database, LoginTimeoutSeconds, settings),
             context.Clock,
-            BackupTool.LongTimeout,
+            ProcessRunner.UntilStalled,
             cancellationToken
         );
     }
@@ -172,11 +176,21 @@ internal sealed class PrivateServer(ServerContext context, string data)
 
     private async Task SignalAsync(int signal, Instant deadline, CancellationToken cancellationToken)
     {
+        AddToCurrentWork();
         using var postmaster = PidFile is { Pid: var pid } ? PidFd.TryOpen(pid) : null;
         postmaster?.Send(signal);
         while (PidFile is not null && context.Now < deadline)
         {
             await Task.Delay(PollInterval, context.Clock, cancellationToken);
+        }
+    }
+
+    /// <summary>An earlier step or agent may have started the server.</summary>
+    private void AddToCurrentWork()
+    {
+        if (PidFile is { } file)
+        {
+            WorkProcesses.Current?.Add(file.Pid);
         }
     }
 

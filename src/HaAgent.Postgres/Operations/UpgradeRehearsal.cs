@@ -206,7 +206,7 @@ internal sealed class UpgradeRehearsal(ServerContext context, NewPrograms progra
     /// </summary>
     private async Task<List<string>> FindAffectedIndexesAsync(string database, CancellationToken cancellationToken)
     {
-        await using var old = await context.ConnectAsync(BackupTool.LongTimeout, cancellationToken, database);
+        await using var old = await context.ConnectForLongWorkAsync(database, cancellationToken);
         await using var copy = await server.ConnectAsync(database, cancellationToken, user);
         var textSearch = await old.QueryAsync(TextSearchIndexes, $"{programs.Version.Major}");
         const string Unicode = "SELECT unicode_version()";

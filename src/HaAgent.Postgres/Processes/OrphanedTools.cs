@@ -100,10 +100,6 @@ internal static class OrphanedTools
         return killed;
     }
 
-    /// <summary>Returns the total CPU time, in clock ticks, of the tools that are using the data directory.</summary>
-    public static long GetCpuTicks(PostgresOptions options) =>
-        ProcFs.EnumeratePids().Where(SelectTools(options, [])).Sum(ProcScan.GetCpuTicks);
-
     private static SidecarFile GetMarkFile(PostgresOptions options) => new(options, "running");
 
     private static string? ReadMark(PostgresOptions options)
@@ -138,7 +134,7 @@ internal static class OrphanedTools
             || (namesDirectory && DirectoryMatch.SeesSameDirectory(pid, dataDirectory));
     }
 
-    private static string GetName(int pid) => Path.GetFileName(ProcFs.ReadList(pid, "cmdline").FirstOrDefault("?"));
+    public static string GetName(int pid) => Path.GetFileName(ProcFs.ReadList(pid, "cmdline").FirstOrDefault("?"));
 
     private static bool RefersToDirectory(string argument, string dataDirectory) =>
         argument == dataDirectory || argument.EndsWith('=' + dataDirectory, StringComparison.Ordinal);

@@ -156,7 +156,7 @@ internal static class ProcScan
     public static bool IsPostgres(int pid) => PostgresProcess.RunsServerExecutable(pid, stackalloc byte[Libc.PATH_MAX]);
 
     /// <summary>Returns a counter of proc(5), or 0 if it is unavailable.</summary>
-    private static long ReadCounter(int pid, string file, string field) =>
+    public static long ReadCounter(int pid, string file, string field) =>
         long.TryParse(ProcFs.ReadField(pid, file, field), CultureInfo.InvariantCulture, out var value) ? value : 0;
 
     private static bool IsStandalone(int pid) =>

@@ -50,7 +50,20 @@ public sealed record Command(string Program, IReadOnlyList<string> Arguments)
     /// <summary>How many characters are kept of the end of each output stream.</summary>
     public int MaxOutputLength { get; init; } = 256 * 1024;
 
+    /// <summary>Returns what the command may be waiting for at present, if its processes are idle.</summary>
+    public Func<CommandWait> GetWait { get; init; } = () => CommandWait.None;
+
     public string Name => Path.GetFileName(Program);
+}
+
+/// <summary>The reasons for which a healthy <see cref="Command"/> can be idle for a long time.</summary>
+public enum CommandWait
+{
+    None,
+
+    /// <summary>While the command has a socket, another host may be doing its work.</summary>
+    OtherHost,
+    Operator,
 }
 
 /// <summary>The exit code and output of a <see cref="Command"/>.</summary>
@@ -86,12 +99,16 @@ public sealed record ProcessResult(int? ExitCode, string Output, string Error)
 
 /// <summary>A process that was sent SIGKILL. If it hangs in the kernel, it may take a long time to exit.</summary>
 /// <param name="Problem">Why some process of its tree could not be signaled; null if all were.</param>
-public sealed record KilledProcess(int Pid, Task Exited, string? Problem);
+/// <param name="Error">The last part of standard error. Completes when no process can write to it any more.</param>
+public sealed record KilledProcess(int Pid, Task Exited, string? Problem, Task<string> Error);
 
 /// <summary>Starts all child processes of the agent, except for the postmaster.</summary>
 /// <param name="kill">Replaces SIGKILL in tests, to simulate a process that cannot be killed.</param>
 public sealed class ProcessRunner(TimeProvider clock, Action<Process>? kill = null)
 {
+    /// <summary>The timeout of work whose size is unknown. The caller must run under a <c>ProgressMonitor</c>.</summary>
+    public static readonly TimeSpan UntilStalled = Timeout.InfiniteTimeSpan;
+
     /// <summary>How long to wait for the end of the output, which a daemon may keep open indefinitely.</summary>
     private static readonly TimeSpan OutputTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan BoundedOutputTimeout = TimeSpan.FromMilliseconds(100);
@@ -131,7 +148,7 @@ public sealed class ProcessRunner(TimeProvider clock, Action<Process>? kill = nu
     /// <exception cref="OperationCanceledException">The call was canceled, and the processes were killed.</exception>
     public async Task<ProcessResult> RunAsync(Command command, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var deadline = Instant.Now(clock) + timeout;
+        var deadline = timeout == UntilStalled ? Instant.Never : Instant.Now(clock) + timeout;
         var launched = command.IsBounded ? WrapInTimeout(command, deadline) : command;
         cancellationToken.ThrowIfCancellationRequested();
         if (launched is null)
@@ -142,7 +159,7 @@ public sealed class ProcessRunner(TimeProvider clock, Action<Process>? kill = nu
         Process process;
         try
         {
-            process = Start(launched);
+            process = Start(WorkProcesses.Current?.Mark(launched) ?? launched);
         }
         catch (Exception e) when (e is Win32Exception or IOException)
         {
@@ -160,9 +177,10 @@ public sealed class ProcessRunner(TimeProvider clock, Action<Process>? kill = nu
             command.MaxOutputLength
         );
         var exited = process.WaitForExitAsync(CancellationToken.None);
+        WorkProcesses.Current?.Add(process.Id, command, exited);
         var exitCode = command.IsBounded
             ? await WaitAndKillGroupAsync(process, exited, deadline, cancellationToken)
-            : await WaitOrKillTreeAsync(process, exited, deadline, command.OnKilled, cancellationToken);
+            : await WaitOrKillTreeAsync(process, exited, error, deadline, command.OnKilled, cancellationToken);
         exited.ConfigureAwait(false).GetAwaiter().OnCompleted(process.Dispose);
         if (exitCode is null)
         {
@@ -214,12 +232,14 @@ public sealed class ProcessRunner(TimeProvider clock, Action<Process>? kill = nu
     private async Task<int?> WaitOrKillTreeAsync(
         Process process,
         Task exited,
+        Task<string> error,
         Instant deadline,
         Action<KilledProcess>? onKilled,
         CancellationToken cancellationToken
     )
     {
-        var wait = exited.WaitAsync(deadline.DelayFrom(Instant.Now(clock)), clock, cancellationToken);
+        var timeout = deadline == Instant.Never ? Timeout.InfiniteTimeSpan : deadline.DelayFrom(Instant.Now(clock));
+        var wait = exited.WaitAsync(timeout, clock, cancellationToken);
         await wait.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (wait.IsCompletedSuccessfully)
         {
@@ -238,7 +258,7 @@ public sealed class ProcessRunner(TimeProvider clock, Action<Process>? kill = nu
             problem = e.Message; // For example, a child runs as another user through sudo.
         }
 
-        onKilled?.Invoke(new KilledProcess(process.Id, exited, problem));
+        onKilled?.Invoke(new KilledProcess(process.Id, exited, problem, error));
         return null;
     }
 

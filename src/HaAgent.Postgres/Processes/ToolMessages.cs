@@ -59,6 +59,15 @@ internal static partial class ToolMessages
             && !output.Contains("need to copy", StringComparison.Ordinal);
     }
 
+    /// <summary>Returns whether the complete output of a killed pg_rewind shows that it had not begun to copy.</summary>
+    public static bool WasKilledBeforeCopying(string errorOutput) =>
+        errorOutput.Contains("pg_rewind: connected to server", StringComparison.Ordinal)
+        && !errorOutput.Contains("need to copy", StringComparison.Ordinal);
+
+    /// <summary>Returns whether a line of pg_rewind announces the query that lists all files of the source.</summary>
+    public static bool IsListingSourceFiles(string line) =>
+        line.Contains("reading source file list", StringComparison.Ordinal);
+
     /// <summary>
     /// Returns whether pg_rewind could not connect, for example because the leader had no free connection at that
     /// moment. The second text is that of libpq 13.

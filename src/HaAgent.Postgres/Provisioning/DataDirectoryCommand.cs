@@ -13,12 +13,6 @@ namespace HaAgent.Postgres.Provisioning;
 /// </remarks>
 internal sealed class DataDirectoryCommand(ServerContext context, DataDirectoryManager directoryManager)
 {
-    /// <summary>
-    /// Effectively unlimited, because the size of the cluster is unknown. The command is killed if the call is
-    /// canceled.
-    /// </summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromDays(7);
-
     /// <summary>A command that fails later is not repeated, because that would delay the next method.</summary>
     private static readonly TimeSpan MaxRefusalTime = TimeSpan.FromSeconds(30);
 
@@ -85,7 +79,12 @@ internal sealed class DataDirectoryCommand(ServerContext context, DataDirectoryM
         Task<ProcessResult> RunOnceAsync()
         {
             OrphanedTools.Mark(environment, context.Options);
-            return new CustomCommandRunner(context).RunAsync(commandLine, environment, Timeout, cancellationToken);
+            return new CustomCommandRunner(context).RunAsync(
+                commandLine,
+                environment,
+                ProcessRunner.UntilStalled,
+                cancellationToken
+            );
         }
     }
 

@@ -15,12 +15,6 @@ internal sealed partial class PgBaseBackup(ServerContext context, DataDirectoryM
     private const int MaxAttempts = 2;
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
-    /// <summary>
-    /// Effectively unlimited, because the size of the database is unknown. Canceling the job kills
-    /// <c>pg_basebackup</c>.
-    /// </summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromDays(7);
-
     /// <summary>Takes a base backup of the source. If <c>pg_basebackup</c> fails, it is run once more.</summary>
     /// <returns>An error message, or null on success.</returns>
     public async Task<string?> CopyAsync(UpstreamAddress source, CancellationToken cancellationToken)
@@ -83,11 +77,14 @@ internal sealed partial class PgBaseBackup(ServerContext context, DataDirectoryM
         {
             Environment = environment,
             OnErrorLine = RecordProgress,
+
+            // The source sends nothing until it has completed a checkpoint.
+            GetWait = () => context.Readings.Latest.BaseBackup is null ? CommandWait.OtherHost : CommandWait.None,
         };
         ProcessResult result;
         try
         {
-            result = await context.Runner.RunAsync(command, Timeout, cancellationToken);
+            result = await context.Runner.RunAsync(command, ProcessRunner.UntilStalled, cancellationToken);
         }
         catch (OperationCanceledException)
         {

@@ -20,7 +20,7 @@ internal sealed class ReplicaCreator(
 {
     private readonly PgBaseBackup _baseBackup = new(context, directoryManager);
     private readonly DataDirectoryCommand _command = new(context, directoryManager);
-    private readonly CopyProgressMonitor _progress = new(context);
+    private readonly CopySizeReporter _progress = new(context);
 
     public Task<StepResult> CreateAsync(ReplicaCreationPlan plan, CancellationToken cancellationToken) =>
         StepRunner.RunAsync(
@@ -63,6 +63,7 @@ internal sealed class ReplicaCreator(
             var problem = await replaced.MakeRoomForAsync(plan.SystemIdentifier, () =>
                 _progress.RunAsync(
                     token => RunMethodAsync(method, address, plan.SystemIdentifier, token),
+                    isCustom: method.Invocation is not null,
                     hasExistingFiles,
                     cancellationToken
                 )

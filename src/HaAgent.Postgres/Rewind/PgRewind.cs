@@ -29,10 +29,7 @@ internal sealed class PgRewind(
     Func<DivergenceFacts, CancellationToken, Task<StepResult>> saveDivergedWal
 )
 {
-    /// <summary>
-    /// The timeout is long, because <c>pg_rewind</c> reads all WAL since the fork point and copies the changed blocks.
-    /// </summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromDays(1);
+    private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(5);
 
     private readonly SingleUserRecovery _recovery = new(context);
@@ -205,6 +202,15 @@ internal sealed class PgRewind(
             return Report(RewindOutcome.Unavailable, $"pg_rewind: {result.ErrorSummary}");
         }
 
+        if (result.HasTimedOut && ToolMessages.WasKilledBeforeCopying(result.Error))
+        {
+            context.RewindMarker.Remove();
+            return Report(
+                RewindOutcome.NotStarted,
+                "pg_rewind made no progress, and was killed before it changed any file"
+            );
+        }
+
         if (!ToolMessages.HasChangedNothing(result))
         {
             return Report(
@@ -335,8 +341,8 @@ internal sealed class PgRewind(
             {
                 Environment = environment,
             };
-            var result = await context.Runner.RunAsync(command, Timeout, cancellationToken);
-            var isFinal = result.Succeeded || usesRestoreCommand;
+            var result = await RunUntilStalledAsync(command, cancellationToken);
+            var isFinal = result.Succeeded || result.HasTimedOut || usesRestoreCommand;
             var missing = isFinal ? null : ToolMessages.ParseMissingSegment(result.Error + result.Output);
             if (
                 missing is null
@@ -346,6 +352,28 @@ internal sealed class PgRewind(
             {
                 return result;
             }
+        }
+    }
+
+    /// <summary>Runs the tool. If it is killed, returns its output, which shows whether the data is intact.</summary>
+    private async Task<ProcessResult> RunUntilStalledAsync(Command command, CancellationToken cancellationToken)
+    {
+        var (lastLine, finalOutput) = ("", Task.FromResult(""));
+        command = command with
+        {
+            OnErrorLine = line => lastLine = line,
+            OnKilled = killed => finalOutput = killed.Error,
+            GetWait = () => ToolMessages.IsListingSourceFiles(lastLine) ? CommandWait.OtherHost : CommandWait.None,
+        };
+        try
+        {
+            return await new WorkProbe(context, "pg_rewind").RunAsync(command, cancellationToken);
+        }
+        catch (Exception e) when (e is StalledException or OperationCanceledException)
+        {
+            await TaskWait.WaitForAnyAsync(context.Clock, KillTimeout, CancellationToken.None, finalOutput);
+            var output = finalOutput.IsCompleted ? await finalOutput : "";
+            return new(ExitCode: null, Output: "", output + e.Message) { HasTimedOut = true };
         }
     }
 

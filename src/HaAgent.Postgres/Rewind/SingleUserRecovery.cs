@@ -15,8 +15,6 @@ namespace HaAgent.Postgres.Rewind;
 /// </remarks>
 internal sealed class SingleUserRecovery(ServerContext context)
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromHours(12);
-
     /// <summary>Runs the recovery.</summary>
     /// <returns>An error message, or null if the data directory was recovered.</returns>
     public async Task<string?> RunAsync(CancellationToken cancellationToken)
@@ -60,7 +58,7 @@ internal sealed class SingleUserRecovery(ServerContext context)
         {
             Environment = context.PrepareServerEnvironment(),
         };
-        var result = await context.Runner.RunAsync(command, Timeout, cancellationToken);
+        var result = await new WorkProbe(context, "the crash recovery").RunAsync(command, cancellationToken);
         return result.Succeeded ? null : result.ErrorSummary;
     }
 

@@ -171,10 +171,9 @@ internal static partial class PgLog
     [LoggerMessage(
         EventId = 4040,
         Level = LogLevel.Warning,
-        Message = "Copying into {DataDirectory} has made no progress for {Minutes} minutes. It may be waiting for a checkpoint on the source. "
-            + "It will be aborted after {Limit} minutes; run haagentctl reinit --force to restart it now"
+        Message = "No progress of {Work} for {Seconds} s. It will be canceled after {Limit} s; see haagentctl doctor"
     )]
-    public static partial void ReplicaCreationStalled(ILogger logger, string dataDirectory, int minutes, int limit);
+    public static partial void WorkStalled(ILogger logger, string work, long seconds, long limit);
 
     [LoggerMessage(
         EventId = 4036,

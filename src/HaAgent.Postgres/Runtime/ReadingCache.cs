@@ -66,6 +66,7 @@ internal sealed class ReadingCache
         || !Equals(before.Process, after.Process)
         || before.ServerVersion != after.ServerVersion
         || before.IsKilled != after.IsKilled
+        || before.Stalls.Count(stall => stall.IsReportable) != after.Stalls.Count(stall => stall.IsReportable)
         || (before.UnarchivedWalFiles == 0) != (after.UnarchivedWalFiles == 0)
         || !Equals(WithoutVolatileFields(before.Sql), WithoutVolatileFields(after.Sql))
         || !DescribeSendersAndSlots(before.Sql).SequenceEqual(DescribeSendersAndSlots(after.Sql));

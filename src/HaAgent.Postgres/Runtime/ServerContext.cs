@@ -233,6 +233,15 @@ internal sealed class ServerContext : IDisposable
         return ConnectAsync(source, timeout, cancellationToken);
     }
 
+    /// <summary>Opens a local session for a step. Its statements may run while their backend makes progress.</summary>
+    public async Task<SqlSession> ConnectForLongWorkAsync(string database, CancellationToken cancellationToken)
+    {
+        var session = await ConnectAsync(Options.StallTimeout, cancellationToken, database);
+        WorkProcesses.Current?.Add(session.BackendPid);
+        session.SetDeadline(Clock, ProcessRunner.UntilStalled, cancellationToken);
+        return session;
+    }
+
     /// <summary>Opens a session on another server as the rewind user.</summary>
     public Task<SqlSession> ConnectAsync(
         UpstreamAddress server,

@@ -76,6 +76,9 @@ public sealed record PostgresOptions
     /// </summary>
     public string? RunDirectory { get; init; }
 
+    /// <summary>The value of <see cref="ScriptSchema.StallTimeout"/>.</summary>
+    public required TimeSpan StallTimeout { get; init; }
+
     /// <summary>The value of <see cref="UpgradeSchema.BinDirectory"/>, or null.</summary>
     public string? UpgradeBinDirectory { get; init; }
 
@@ -143,6 +146,7 @@ public sealed record PostgresOptions
             BootstrapHba = [.. BootstrapSchema.Hba.Read(root) ?? []],
             RunDirectory = runDirectory,
             UpgradeBinDirectory = UpgradeSchema.BinDirectory.Read(root),
+            StallTimeout = ScriptSchema.StallTimeout.Read(root),
             DivergedWal = DivergedWalOptions.Read(root, dataDirectory),
             Tuning = Tuning.Read(root, dataDirectory, initDbArguments),
         };
@@ -165,6 +169,7 @@ public sealed record PostgresOptions
             DivergedWal = reloaded.DivergedWal,
             Tuning = reloaded.Tuning,
             UpgradeBinDirectory = reloaded.UpgradeBinDirectory,
+            StallTimeout = reloaded.StallTimeout,
         };
 
     private static List<string> ReadInitDb(JsonObject root) =>

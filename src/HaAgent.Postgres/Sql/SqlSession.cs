@@ -34,6 +34,9 @@ internal sealed class SqlSession : IAsyncDisposable
     /// <inheritdoc cref="SessionSource.IsWalSender"/>
     public bool IsWalSender => _source.IsWalSender;
 
+    /// <summary>The process ID of the session's backend.</summary>
+    public int BackendPid => _connection.ProcessID;
+
     /// <summary>The parameters that the server has reported in ParameterStatus messages.</summary>
     public IReadOnlyDictionary<string, string> ReportedParameters => _connection.PostgresParameters;
 

@@ -103,8 +103,41 @@ internal static class NodeProblem
             && other.ParseRecord().GetText("haagent", "problem") is not null;
     }
 
+    private static Finding DescribeStall(NodeView view, Stall stall, AdviceCommands commands)
+    {
+        var (remedy, command) = stall.Slot switch
+        {
+            OperationSlot.Backup => ("abort it", commands.AbortBackup()),
+            OperationSlot.Runbook => ("abort it", commands.AbortOperation()),
+            _ => ("kill its process", AdviceCommands.ShowAgentLog()),
+        };
+        var times = $"for {stall.Duration.TotalSeconds:0} s; it is canceled after {stall.Limit.TotalSeconds:0} s";
+        var finding = WorkStalled.Warning(
+            $"{stall.Work} shows no progress",
+            stall.IsObserved ? times : $"{times}, because it may be waiting for a disk, a checkpoint or another host",
+            $"If it hangs, {remedy}. If the wait is expected, raise haagent.stall_timeout.",
+            command
+        );
+        if (view.GetHold() is { StopsServers: true } && view.Cluster?.LeaderMember is not { IsRunning: true })
+        {
+            return finding with
+            {
+                Question = Question.Writes,
+                Severity = Severity.Critical,
+                Advice = "Abort it to start the servers again.",
+            };
+        }
+
+        return stall.Slot == OperationSlot.Backup ? finding with { Question = Question.Restore } : finding;
+    }
+
     private static IEnumerable<Finding> FindAgentProblems(NodeView view, AdviceCommands commands)
     {
+        foreach (var stall in view.Postgres.Stalls.Where(stall => stall.IsReportable))
+        {
+            yield return DescribeStall(view, stall, commands);
+        }
+
         if (view.IsDcsUnavailable())
         {
             var cause = view.Dcs is DcsReading.Unavailable { Failure: DcsFailure.NameResolution }

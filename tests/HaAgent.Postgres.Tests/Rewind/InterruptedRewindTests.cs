@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using HaAgent.Model.Server;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing;
@@ -72,6 +73,24 @@ public class InterruptedRewindTests
         );
     }
 
+    [Theory]
+    [InlineData("true", RewindOutcome.NotStarted, RewindOutcome.NotNeeded)]
+    [InlineData(BeginsToCopy, RewindOutcome.Interrupted, RewindOutcome.Failed)]
+    [Slow]
+    public async Task KillsAFrozenTool_AndKeepsUntouchedData(string work, RewindOutcome first, RewindOutcome second)
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await using var b = await a.StartReplicaAsync("b");
+        await b.StopAsync();
+        await using var c = await OpenWithFakeRewindAsync(
+            b,
+            $"echo 'pg_rewind: connected to server' >&2; {work}; kill -STOP $$"
+        );
+
+        Assert.Equal(first, (await c.Server.RewindAsync(a.Upstream, TestServer.Cancellation)).Outcome);
+        Assert.Equal(second, (await b.Server.RewindAsync(a.Upstream, TestServer.Cancellation)).Outcome);
+    }
+
     [Fact]
     public async Task RealToolAnnouncesStartOfCopying()
     {
@@ -97,10 +116,9 @@ public class InterruptedRewindTests
         await using var c = await OpenWithFakeRewindAsync(a, $"{rewind} \"$@\" 2>{ShellText.Quote(outputFile)}");
         var rewound = await c.Server.RewindAsync(b.Upstream, TestServer.Cancellation);
         Assert.True(rewound.Outcome == RewindOutcome.Done, rewound.Detail);
-        Assert.Contains(
-            "need to copy",
-            await File.ReadAllTextAsync(outputFile, TestServer.Cancellation),
-            StringComparison.Ordinal
+        Assert.Matches(
+            "(?s)pg_rewind: connected to server.*reading source file list.*need to copy",
+            await File.ReadAllTextAsync(outputFile, TestServer.Cancellation)
         );
         Assert.False(((DataDirectory.Initialized)c.Server.Latest.Directory).IsDamaged);
     }
@@ -115,7 +133,11 @@ public class InterruptedRewindTests
         TestExecutable.Write(tool, $"#!/bin/sh\n{script}\n");
         return await TestServer.OpenAsync(
             server.Options.Name,
-            c => c["postgresql"]!["bin_name"] = new System.Text.Json.Nodes.JsonObject { ["pg_rewind"] = tool },
+            c =>
+            {
+                c["postgresql"]!["bin_name"] = new JsonObject { ["pg_rewind"] = tool };
+                (c["haagent"] ??= new JsonObject())["stall_timeout"] = 10;
+            },
             rootDirectory: directory
         );
     }

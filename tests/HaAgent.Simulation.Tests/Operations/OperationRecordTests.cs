@@ -27,6 +27,21 @@ public class OperationRecordTests
         Assert.Equal(OperationState.Aborted, run.Cluster.Operations.Backups.Last.State);
     }
 
+    [Theory]
+    [InlineData(OperationKind.Upgrade)]
+    [InlineData(OperationKind.Restore)]
+    public void RollsBack_WhenAToolHangsWhileTheServersAreStopped(OperationKind kind)
+    {
+        var run = new SimulatedOperation(seed: 0);
+        run.Start(kind);
+        run.RunTo(StepAction.StopCluster);
+        run.Cluster.Nodes.ToList().ForEach(node => node.Cutovers.HangsNext = true);
+
+        run.Finish(OperationState.RolledBack);
+
+        Assert.Contains("no progress", run.Operation.Failure!.Error, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Backup_LeavesAFailedOperationInPlace()
     {

@@ -49,7 +49,8 @@ internal sealed class SimOperationHost(
     /// <summary>The backup tool and the archive only take time, and fail on request.</summary>
     private sealed class Tools(SimCutovers cutovers, SimCutoverData data, IServerRestarts restarts)
         : IStepTools,
-            IBackups
+            IBackups,
+            IWorkProbe
     {
         public IServerRestarts Restarts => restarts;
         public IBackups Backups => this;
@@ -57,6 +58,18 @@ internal sealed class SimOperationHost(
         public IUpgradeData Upgrade => data;
 
         public Task<bool> CanExtendLastBackupAsync(CancellationToken cancellationToken) => Task.FromResult(true);
+
+        public IWorkProbe Probe => this;
+
+        public TimeSpan StallTimeout => TimeSpan.FromSeconds(50);
+
+        public Task<T> ObserveAsync<T>(Func<CancellationToken, Task<T>> work, CancellationToken cancellationToken) =>
+            work(cancellationToken);
+
+        public Task<WorkActivity> SampleAsync() =>
+            Task.FromResult(data.IsHanging ? WorkActivity.Idle : WorkActivity.Progressing);
+
+        public void Report(Stall? stall) { }
 
         public Task CheckCommitAsync(CancellationToken cancellationToken) => data.WorkAsync(cancellationToken);
 

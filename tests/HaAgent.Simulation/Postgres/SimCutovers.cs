@@ -18,10 +18,13 @@ internal sealed class SimCutovers(SimPostgresServer server)
     /// <summary>Keeps a backup from finishing.</summary>
     public bool IsBackupSlow { get; set; }
 
+    /// <summary>Makes the next tool hang until it is canceled.</summary>
+    public bool HangsNext { get; set; }
+
     public SimCutoverData Open(ClusterOperation operation, TimeProvider clock)
     {
         _exchanges.TryAdd(operation.Generation, new(server));
-        return new(server, _exchanges[operation.Generation], operation, clock, ThrowIfFailing);
+        return new(server, _exchanges[operation.Generation], operation, clock, this);
     }
 
     /// <summary>The data outside the data directory.</summary>
@@ -153,16 +156,25 @@ internal sealed class SimCutoverData(
     SimDataExchange exchange,
     ClusterOperation operation,
     TimeProvider clock,
-    Action throwIfFailing
+    SimCutovers faults
 ) : IUpgradeData
 {
     private SimPostgresEnvironment Environment => server.Environment;
 
+    public bool IsHanging { get; private set; }
+
     /// <summary>Stands for a program or a series of renames, which takes time and can fail.</summary>
     public async Task<StepOutcome> WorkAsync(CancellationToken cancellationToken)
     {
+        if (faults.HangsNext && cancellationToken.CanBeCanceled)
+        {
+            (faults.HangsNext, IsHanging) = (false, true);
+            server.Log("a tool hangs");
+            await Task.Delay(Timeout.InfiniteTimeSpan, clock, cancellationToken);
+        }
+
         await Task.Delay(server.Random.Seconds(0.3, 1), clock, cancellationToken);
-        throwIfFailing();
+        faults.ThrowIfFailing();
         return new() { CanBackUp = true, HasBackup = true };
     }
 

@@ -250,7 +250,7 @@ internal static class DecisionCatalog
         .. Kinds<JobSpec.StartReplica>(StartAsStandbyLeader),
         .. Kinds<JobSpec.StopForDemotion>(DemotingInStandbyCluster),
         .. Kinds<JobSpec.ReplayWal>(ReplayingBeforePromotion),
-        .. Kinds<Decision.CancelJob>(ReplayCanceled),
+        .. Kinds<Decision.CancelJob>(ReplayCanceled, JobSourceLost),
         .. Kinds<JobSpec.Stop>(FetchingDamagedWal, LeavingAbandonedTimeline),
         .. Kinds<Decision.Wait>(WalDamaged, CatchingUpFromReplica, StandbyConfigLost),
         .. Kinds<Decision.ReleaseLock>(WalDamaged, StandbyConfigLost),

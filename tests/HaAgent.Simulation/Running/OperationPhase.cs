@@ -11,6 +11,7 @@ namespace HaAgent.Simulation.Running;
 internal sealed class OperationPhase(FaultContext context, Action<FaultKind> inject)
 {
     private const int MaxResumes = 3;
+    private const string ToolHangs = "the tool hangs";
 
     private static readonly OperationKind[] Kinds =
     [
@@ -32,6 +33,7 @@ internal sealed class OperationPhase(FaultContext context, Action<FaultKind> inj
         "cut from etcd",
         "cut between two servers",
         "server isolated",
+        ToolHangs,
     ];
 
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(15);
@@ -70,6 +72,13 @@ internal sealed class OperationPhase(FaultContext context, Action<FaultKind> inj
         {
             yield return PhaseWait.For(context.Random.Seconds(0, 12));
             var name = context.Random.Pick(FaultNames);
+            if (name == ToolHangs)
+            {
+                context.World.Count(ToolHangs);
+                (Cluster.Find(Operation!.Current?.Member ?? "") ?? Cluster.Nodes[0]).Cutovers.HangsNext = true;
+                continue;
+            }
+
             inject(FaultPlan.Kinds.Single(kind => kind.Name == name));
         }
 

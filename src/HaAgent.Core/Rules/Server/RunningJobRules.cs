@@ -14,6 +14,9 @@ namespace HaAgent.Core.Rules.Server;
 /// <summary>Supervises a running job, such as a start, a stop, pg_rewind or a base backup.</summary>
 internal static class RunningJobRules
 {
+    /// <summary>How long a source that has lost its role may send nothing.</summary>
+    private static readonly TimeSpan LostSourceTimeout = TimeSpan.FromSeconds(10);
+
     public static readonly ImmutableArray<Rule> All =
     [
         new(
@@ -109,9 +112,31 @@ internal static class RunningJobRules
             or JobSpec.CheckPromotion when view.IsLeaderless():
                 return new Reason(ReasonId.JobCanceledForElection, new Facts { Text = job.Label });
 
+            // The kernel of a frozen host keeps the connection open, and commits may be waiting for this member.
+            case JobSpec.BaseBackup { Source: { } source } copy when IsSourceLost(view, source, copy.IsSourceLeader):
+            case JobSpec.Rewind rewind when IsSourceLost(view, rewind.Leader, wasLeader: true):
+                return new Reason(ReasonId.JobSourceLost, new Facts { Text = job.Label, Node = view.LeaderName() });
+
             default:
                 return null;
         }
+    }
+
+    /// <summary>Returns whether a job's source has lost its role and sends nothing, and there is another one.</summary>
+    private static bool IsSourceLost(NodeView view, Upstream source, bool wasLeader)
+    {
+        if (source.Remote is not null || view.Cluster is not { LeaderMember.IsRunning: true } cluster)
+        {
+            return false;
+        }
+
+        var hasLostRole = wasLeader
+            ? cluster.LeaderName != source.Name
+            : cluster.FindMember(source.Name) is not { IsRunning: true };
+        return hasLostRole
+            && view.Postgres.Stalls.Any(stall =>
+                stall is { Slot: null, AwaitsSource: true } && stall.Duration >= LostSourceTimeout
+            );
     }
 
     private static bool IsBootstrapSuperseded(NodeView view) =>

@@ -31,7 +31,7 @@ public abstract record JobSpec
     /// <summary>
     /// Whether the job can be canceled. Only jobs that can safely be repeated qualify. In particular, promoting,
     /// starting as primary and rewinding must run to completion, because an interruption leaves the server in a worse
-    /// state.
+    /// state. The exception is a rewind whose source is lost, which cannot complete.
     /// </summary>
     public bool IsCancelable =>
         this

@@ -16,6 +16,8 @@ internal static class RequestAndJobExamples
     private static readonly JobSpec.Rewind Rewind = new(new(new("a"), "postgres://a:5432/postgres"));
     private static readonly JobSpec.BaseBackup BaseBackup = new(Rewind.Leader, IsSourceLeader: true);
 
+    private static readonly Upstream FormerLeader = new(new("c"), "postgres://c:5432/postgres");
+
     private static readonly ScheduledRestart Tonight = new(Given.Today + TimeSpan.FromHours(20), default, null, "{}");
 
     public static readonly RuleExample[] All =
@@ -173,6 +175,26 @@ internal static class RequestAndJobExamples
             Given.EmptyDirectory().WithState(s => s.With(new() { IsShutdownRequested = true })).WithJob(BaseBackup)
         ),
         Expect<Decision.CancelJob>(
+            ReasonId.JobSourceLost,
+            "A former leader sends no base backup",
+            Stalled(BaseBackup with { Source = FormerLeader })
+        ),
+        Expect<Decision.CancelJob>(
+            ReasonId.JobSourceLost,
+            "A former leader sends nothing to pg_rewind",
+            Stalled(new JobSpec.Rewind(FormerLeader))
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.JobRunning,
+            "A base backup waits for the leader's checkpoint",
+            Stalled(BaseBackup)
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.JobRunning,
+            "pg_rewind waits for the local disk after a failover",
+            Stalled(new JobSpec.Rewind(FormerLeader), awaitsSource: false)
+        ),
+        Expect<Decision.CancelJob>(
             ReasonId.JobCanceledForElection,
             "The leader is lost during a timeline comparison",
             Given
@@ -210,4 +232,16 @@ internal static class RequestAndJobExamples
             Given.Stopped().WithState(s => s.With(new() { IsShutdownRequested = true })).WithJob(Rewind)
         ),
     ];
+
+    private static Given Stalled(JobSpec job, bool awaitsSource = true)
+    {
+        var stall = new Stall(TimeSpan.FromSeconds(10), TimeSpan.FromMinutes(5), IsObserved: false)
+        {
+            AwaitsSource = awaitsSource,
+        };
+        return Given
+            .Replica()
+            .WithJob(job)
+            .With(view => view with { Postgres = view.Postgres with { Stalls = [stall] } });
+    }
 }

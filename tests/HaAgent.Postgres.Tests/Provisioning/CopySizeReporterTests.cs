@@ -6,7 +6,7 @@ using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests.Provisioning;
 
-public class CopyProgressMonitorTests
+public class CopySizeReporterTests
 {
     [Fact]
     public async Task ReportsSizeOnlyDuringCopy()
@@ -14,11 +14,7 @@ public class CopyProgressMonitorTests
         await using var a = await TestServer.OpenAsync();
         using var context = new ServerContext(a.Options, [], TestServer.Clock, a.Log, a.Log);
 
-        var problem = await new CopyProgressMonitor(
-            context,
-            pollInterval: TimeSpan.FromMilliseconds(5),
-            stallTimeout: TimeSpan.FromHours(1)
-        ).RunAsync(
+        var problem = await new CopySizeReporter(context, pollInterval: TimeSpan.FromMilliseconds(5)).RunAsync(
             async _ =>
             {
                 var directory = Path.Combine(a.Options.DataDirectory, "base", "1");
@@ -37,34 +33,12 @@ public class CopyProgressMonitorTests
                 );
                 return "the end";
             },
+            isCustom: false,
             hasExistingFiles: false,
             TestServer.Cancellation
         );
 
         Assert.Equal("the end", problem);
         Assert.Null(context.Readings.Latest.CopiedBytes);
-    }
-
-    [Theory]
-    [InlineData("sleep 1000", "made no progress")]
-    // A command that uses CPU without writing, as a delta restore does, counts as making progress.
-    [InlineData("timeout 4 sha256sum /dev/zero", "exit code 124")]
-    public async Task KillsIdleCommandButNotBusyOne(string script, string expectedError)
-    {
-        await using var a = await TestServer.OpenAsync();
-        using var context = new ServerContext(a.Options, [], TestServer.Clock, a.Log, a.Log);
-        var command = new DataDirectoryCommand(context, new(context));
-
-        var problem = await new CopyProgressMonitor(
-            context,
-            pollInterval: TimeSpan.FromMilliseconds(100),
-            stallTimeout: TimeSpan.FromSeconds(2)
-        ).RunAsync(
-            cancellationToken => command.RunAsync("method", "/bin/sh", ["-c", script], [], "", cancellationToken),
-            hasExistingFiles: true,
-            TestServer.Cancellation
-        );
-
-        Assert.Contains(expectedError, problem, StringComparison.Ordinal);
     }
 }
