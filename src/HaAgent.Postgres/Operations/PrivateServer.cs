@@ -113,6 +113,7 @@ internal sealed class PrivateServer(ServerContext context, string data)
             ["start", "-D", data, "-l", LogFile, timeout, "-o", $"{GetOptions()} {options}"]
         );
         await context.Runner.RunAsync(command, ProcessRunner.UntilStalled, cancellationToken);
+        AddToCurrentWork();
     }
 
     /// <inheritdoc cref="ProgramLocator.FindForBackupAsync"/>
@@ -185,7 +186,7 @@ internal sealed class PrivateServer(ServerContext context, string data)
         }
     }
 
-    /// <summary>An earlier step or agent may have started the server.</summary>
+    /// <summary>The server is no child of the agent, and an earlier step may have started it.</summary>
     private void AddToCurrentWork()
     {
         if (PidFile is { } file)

@@ -106,7 +106,7 @@ public sealed record KilledProcess(int Pid, Task Exited, string? Problem, Task<s
 /// <param name="kill">Replaces SIGKILL in tests, to simulate a process that cannot be killed.</param>
 public sealed class ProcessRunner(TimeProvider clock, Action<Process>? kill = null)
 {
-    /// <summary>The timeout of work whose size is unknown. The caller must run under a <c>ProgressMonitor</c>.</summary>
+    /// <summary>The timeout of work of unknown size. The caller must run under a <c>ProgressMonitor</c>.</summary>
     public static readonly TimeSpan UntilStalled = Timeout.InfiniteTimeSpan;
 
     /// <summary>How long to wait for the end of the output, which a daemon may keep open indefinitely.</summary>

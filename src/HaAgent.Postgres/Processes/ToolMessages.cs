@@ -59,7 +59,7 @@ internal static partial class ToolMessages
             && !output.Contains("need to copy", StringComparison.Ordinal);
     }
 
-    /// <summary>Returns whether the complete output of a killed pg_rewind shows that it had not begun to copy.</summary>
+    /// <summary>Whether the complete output of a killed pg_rewind shows that it had not begun to copy.</summary>
     public static bool WasKilledBeforeCopying(string errorOutput) =>
         errorOutput.Contains("pg_rewind: connected to server", StringComparison.Ordinal)
         && !errorOutput.Contains("need to copy", StringComparison.Ordinal);

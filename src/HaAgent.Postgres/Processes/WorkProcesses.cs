@@ -16,7 +16,7 @@ internal sealed class WorkProcesses
     private readonly ConcurrentDictionary<Task, Command> _commands = new();
     private bool _hasAdvanced;
 
-    /// <summary>The work to which the caller belongs, or null. It flows with <c>await</c>, so no tool is missed.</summary>
+    /// <summary>The work to which the caller belongs, or null. It flows with <c>await</c>.</summary>
     public static WorkProcesses? Current
     {
         get => Ambient.Value;
