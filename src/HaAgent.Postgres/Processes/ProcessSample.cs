@@ -8,18 +8,18 @@ namespace HaAgent.Postgres.Processes;
 /// <param name="Own">What the process itself has used.</param>
 /// <param name="Total">The same, including the children that it has reaped.</param>
 /// <param name="Switches">A number that grows whenever the process runs.</param>
-internal sealed record ProcessSample(ProcessUsage Own, ProcessUsage Total, char State, long Switches)
+internal sealed record ProcessSample(WorkCounters Own, WorkCounters Total, char State, long Switches)
 {
     /// <summary>Per second: more than keepalives and timers use, and less than the slowest throttled copy.</summary>
-    private static readonly ProcessUsage OwnThreshold = new(CpuTicks: 2, BytesRead: 8 << 10, BytesWritten: 1 << 10);
+    private static readonly WorkCounters OwnThreshold = new(CpuTicks: 2, BytesRead: 8 << 10, BytesWritten: 1 << 10);
 
     /// <summary>Per second: more than a polling loop uses to load its programs.</summary>
-    private static readonly ProcessUsage TotalThreshold = new(CpuTicks: 15, BytesRead: 1 << 20, BytesWritten: 1 << 10);
+    private static readonly WorkCounters TotalThreshold = new(CpuTicks: 15, BytesRead: 1 << 20, BytesWritten: 1 << 10);
 
     public static ProcessSample Read(int pid)
     {
         var threads = ListEntries(pid, "task").Select(path => $"task/{Path.GetFileName(path)}/io").ToList();
-        var own = new ProcessUsage(
+        var own = new WorkCounters(
             ProcScan.GetCpuTicks(pid) - ProcScan.GetExitedChildrenCpuTicks(pid),
             threads.Sum(file => ProcScan.ReadCounter(pid, file, "rchar")),
             threads.Sum(file => ProcScan.ReadCounter(pid, file, "wchar"))
@@ -59,10 +59,10 @@ internal sealed record ProcessSample(ProcessUsage Own, ProcessUsage Total, char 
 }
 
 /// <summary>CPU time in units of 10 ms, and the bytes of read and write calls.</summary>
-internal readonly record struct ProcessUsage(long CpuTicks, long BytesRead, long BytesWritten)
+internal readonly record struct WorkCounters(long CpuTicks, long BytesRead, long BytesWritten)
 {
     /// <summary>Returns whether any counter has grown faster than its rate.</summary>
-    public bool Exceeds(ProcessUsage before, ProcessUsage rate, double seconds) =>
+    public bool Exceeds(WorkCounters before, WorkCounters rate, double seconds) =>
         CpuTicks - before.CpuTicks > rate.CpuTicks * seconds
         || BytesRead - before.BytesRead > rate.BytesRead * seconds
         || BytesWritten - before.BytesWritten > rate.BytesWritten * seconds;
