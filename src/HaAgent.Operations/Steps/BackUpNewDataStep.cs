@@ -21,7 +21,7 @@ internal sealed class BackUpNewDataStep : AfterCutoverStep
         var warning = await step.Tools.Backups.NeedsRepositoryHostAsync(step.Cancellation) switch
         {
             true =>
-                "pgBackRest has a repository host, so with its older versions the final backup will fail; set haagent.backup.create_command, or take the backup on that host and run haagentctl operation resume",
+                "this pgBackRest takes backups only on its repository host, so the final backup will fail; set haagent.backup.create_command, or take the backup on that host and run haagentctl operation resume",
             null => "it was not checked whether the final backup must start on a repository host",
             false => null,
         };

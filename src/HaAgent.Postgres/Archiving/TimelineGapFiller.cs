@@ -35,7 +35,7 @@ internal sealed class TimelineGapFiller(ServerContext context, ArchiveBacklog ba
     private Timeline PrimaryTimeline =>
         context.Readings.Latest.Sql is SqlReading.Answered { InRecovery: false } sql ? sql.Timeline : Timeline.Unknown;
 
-    /// <summary>Checks the archive if that is due. <see cref="IsDue"/> stays true until a check has succeeded.</summary>
+    /// <summary>Checks the archive if that is due. <see cref="IsDue"/> stays true until a check succeeds.</summary>
     /// <returns>Whether the check has succeeded in this call.</returns>
     public async Task<bool> FillAsync(CancellationToken cancellationToken)
     {

@@ -27,6 +27,9 @@ public sealed partial class BackupTool : IBackups
     private const int UnreadableRepositoryStatus = 99;
     private static readonly TimeSpan ListTimeout = TimeSpan.FromMinutes(1);
 
+    /// <summary>The first version of pgBackRest that can send a backup to a repository host.</summary>
+    private static readonly Version RemoteBackupVersion = new(2, 55);
+
     private readonly ServerContext _context;
     private readonly JsonObject _settings;
 
@@ -151,7 +154,10 @@ public sealed partial class BackupTool : IBackups
         try
         {
             // The help shows the value in effect, whether it comes from a file, the environment or an argument.
-            return FirstRepositoryValue().IsMatch(await QueryAsync(["help", "info", "repo-host"], cancellationToken));
+            var help = await QueryAsync(["help", "info", "repo-host"], cancellationToken);
+            var backsUpRemotely =
+                Version.TryParse(VersionNumber().Match(help).Value, out var version) && version >= RemoteBackupVersion;
+            return !backsUpRemotely && FirstRepositoryValue().IsMatch(help);
         }
         catch (StepFailedException)
         {
@@ -205,7 +211,11 @@ public sealed partial class BackupTool : IBackups
         {
             // The exit code is 0 even if files are damaged.
             string[] options = [.. stored.Parent.GetOptions(), $"--set={prior.Label}", "--output=text", "--verbose"];
-            var report = await RunAsync([.. PgBackRest, .. options, "verify"], LongTimeout, cancellationToken);
+            var report = await RunAsync(
+                [.. PgBackRest, .. options, "verify"],
+                ProcessRunner.UntilStalled,
+                cancellationToken
+            );
             return HasStatus(prior.Label, "valid") && !stored.References.Any(label => HasStatus(label, "invalid"));
 
             bool HasStatus(string label, string status) =>
@@ -501,6 +511,9 @@ public sealed partial class BackupTool : IBackups
     /// <summary>Matches a warning with its indented continuation lines.</summary>
     [GeneratedRegex(@"\bWARN(ING)?:.*(\n +\S.*)*", RegexOptions.ExplicitCapture)]
     private static partial Regex WarningMessage();
+
+    [GeneratedRegex(@"\d+\.\d+")]
+    private static partial Regex VersionNumber();
 
     /// <summary>Matches an option's value for the default repository. Newer versions list every repository.</summary>
     [GeneratedRegex(@"\ncurrent:( \S|\s+repo1:)", RegexOptions.ExplicitCapture)]

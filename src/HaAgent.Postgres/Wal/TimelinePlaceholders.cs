@@ -75,7 +75,7 @@ internal static class TimelinePlaceholders
     }
 
     /// <summary>Returns the placeholder that stands for a skipped ID in the archive.</summary>
-    /// <remarks>Backup tools may reject a history file without lines, so it describes a branch that has no WAL.</remarks>
+    /// <remarks>Backup tools may reject a history file without lines, so it describes an empty branch.</remarks>
     /// <param name="history">The history of that timeline, or else of a later one.</param>
     public static string FormatForArchive(Timeline skipped, IEnumerable<HistoryLine> history)
     {

@@ -36,7 +36,7 @@ public class PlanWarningTests : OperationsTestBase
     }
 
     [Fact]
-    public async Task CutoverNamesAForeignStandby_AndTheRepositoryHost()
+    public async Task CutoverNamesAForeignStandby()
     {
         const string Restore = "restore --dry-run --to-name one";
         var node = await StartAsync(DefaultCluster with { Nodes = 1 }, new() { CanUpgrade = true });
@@ -56,8 +56,22 @@ public class PlanWarningTests : OperationsTestBase
         await receiver;
 
         Assert.DoesNotMatch("repository host|initialized again", (await Fixture.Ctl.RunAsync(Restore.Split(' '))).Out);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task RestorePredictsWhetherBackupNeedsRepositoryHost(bool hasNewestPgBackRest)
+    {
+        var node = await StartAsync(DefaultCluster with { Nodes = 1 }, new() { CanUpgrade = hasNewestPgBackRest });
+        await RunAsync("backup create --force");
         Fixture.Repository.UseRepositoryHost(node);
-        await RunAsync(Restore, expected: "the final backup will fail");
+
+        var plan = await Fixture.Ctl.RunAsync("restore --dry-run --to-name one".Split(' '));
+
+        plan.EnsureSuccess();
+        var isWarned = plan.Out.Contains("the final backup will fail", StringComparison.Ordinal);
+        await RunAsync("backup create --force", exitCode: isWarned ? 1 : 0);
     }
 
     private static Task<CommandResult> RunClientAsync(string program, string conninfo, params string[] arguments) =>

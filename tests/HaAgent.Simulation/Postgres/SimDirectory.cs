@@ -77,7 +77,7 @@ internal sealed class SimDirectory
     /// <summary>The branches whose history files the agent has restored from the archive.</summary>
     public HashSet<WalBranch> RestoredHistories { get; } = [];
 
-    /// <summary>Where the last WAL from the archive ended. In PostgreSQL, that is always the end of a segment.</summary>
+    /// <summary>Where the last WAL from the archive ended. In PostgreSQL, that is the end of a segment.</summary>
     public Lsn RestoredEnd { get; set; }
 
     /// <summary>
