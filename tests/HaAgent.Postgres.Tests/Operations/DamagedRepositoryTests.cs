@@ -135,7 +135,8 @@ public class DamagedRepositoryTests
             (await sample.RestoreAsync(End)).Outcome.Warning,
             StringComparison.Ordinal
         );
-        Assert.True((await sample.RestoreAsync(End with { Backup = flagged })).Outcome.NeedsInspection);
+        var (insisted, _) = await sample.RestoreAsync(End with { Backup = flagged });
+        Assert.True(insisted.NeedsInspection, insisted.ToString());
     }
 
     [Fact]
