@@ -136,7 +136,10 @@ public class DamagedRepositoryTests
             StringComparison.Ordinal
         );
         var (insisted, _) = await sample.RestoreAsync(End with { Backup = flagged });
-        Assert.True(insisted.NeedsInspection, insisted.ToString());
+
+        // Newer versions of pgBackRest refuse such a backup themselves, with their exit code for a checksum error.
+        var isRefused = insisted.Error?.Contains("exit code 26", StringComparison.Ordinal) == true;
+        Assert.True(insisted.NeedsInspection || isRefused, insisted.ToString());
     }
 
     [Fact]
