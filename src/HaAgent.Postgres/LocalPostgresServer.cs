@@ -405,11 +405,11 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
     public Task<StepResult> DiscardDataDirectoryAsync(
         DiscardReason reason,
         CancellationToken cancellationToken,
-        string? replacementSystem = null
+        ReplicaCreationPlan? replacement = null
     ) =>
         RunJobAndPollAsync(() =>
             _archiver.SuspendForAsync(
-                () => _directoryManager.DiscardAsync(reason, _backlog, _replaced, replacementSystem, cancellationToken),
+                () => _directoryManager.DiscardAsync(reason, _backlog, _replaced, replacement, cancellationToken),
                 cancellationToken
             )
         );

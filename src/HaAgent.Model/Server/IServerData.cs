@@ -59,14 +59,14 @@ public interface IServerData : IServerProbe
     /// <summary>
     /// Removes the data directory. With <see cref="DiscardReason.CreationFailed"/>, the directory is renamed with the
     /// suffix <c>.failed</c> instead if a server might have accepted connections with it. With any other reason, the
-    /// files are kept if the first replica creation method reuses them, and otherwise moved aside, where possible,
+    /// files are kept if the replacement's first method reuses them, and otherwise moved aside, where possible,
     /// until the replacement streams.
     /// </summary>
-    /// <param name="replacementSystem">The replacement's system identifier; null for that of the present data.</param>
+    /// <param name="replacement">How the new data will be created; null for the same system and methods.</param>
     Task<StepResult> DiscardDataDirectoryAsync(
         DiscardReason reason,
         CancellationToken cancellationToken,
-        string? replacementSystem = null
+        ReplicaCreationPlan? replacement = null
     );
 }
 

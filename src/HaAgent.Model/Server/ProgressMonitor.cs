@@ -114,6 +114,6 @@ public enum WorkActivity
     Progressing,
 }
 
-/// <summary>The work was canceled because it made no progress. As after any I/O error, it can be repeated.</summary>
+/// <summary>The work was canceled because it made no progress. It can be repeated.</summary>
 public sealed class StalledException(TimeSpan duration, Exception cause)
-    : IOException($"the work was canceled, because it made no progress for {duration.TotalSeconds:0} s", cause);
+    : Exception($"the work was canceled, because it made no progress for {duration.TotalSeconds:0} s", cause);

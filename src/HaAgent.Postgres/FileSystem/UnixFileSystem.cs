@@ -99,6 +99,17 @@ internal static class UnixFileSystem
         }
     }
 
+    /// <summary>Returns the size of the files in a directory tree in bytes. Does not follow symbolic links.</summary>
+    public static long GetTreeSize(string directory)
+    {
+        var options = new EnumerationOptions
+        {
+            RecurseSubdirectories = true,
+            AttributesToSkip = FileAttributes.ReparsePoint,
+        };
+        return new DirectoryInfo(directory).EnumerateFiles("*", options).Sum(file => file.Length);
+    }
+
     /// <summary>Returns the owner and permission bits, or null if the path does not exist or is inaccessible.</summary>
     public static (uint Owner, UnixFileMode Mode)? Stat(string path, bool followsLink = true)
     {

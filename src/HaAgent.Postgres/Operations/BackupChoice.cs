@@ -14,9 +14,7 @@ internal static class BackupChoice
             backups is not [],
             "there is no backup of this cluster; see haagentctl backup list"
         );
-        var selected = Array.FindAll(backups, backup =>
-            !(backup.FinishedAt >= target.Time) && !(backup.Lsn > target.Lsn)
-        );
+        var selected = Array.FindAll(backups, backup => !EndsAfter(backup, target));
         StepFailedException.Require(
             selected is not [],
             $"no backup precedes the target; the first one of this major version finished at {IsoTime.FormatWithSpace(backups[0].FinishedAt)}, so choose a later target"
@@ -36,8 +34,13 @@ internal static class BackupChoice
             { Start.IsKnown: false } gap => $"{gap}; archive that file again, or choose an earlier --timeline",
             { } gap when target is { End: true, AcceptLoss: false } =>
                 $"{gap}; archive that file, or add --accept-loss to discard all commits from the gap on",
-            { } gap when target.Lsn >= gap.Start.Value || target.Time > gap.Since?.AddSeconds(1) =>
-                $"{gap}; choose a target before it, or after a later backup",
+            { Since: { } since } gap when target.Time > since.AddSeconds(1) =>
+                $"{gap}; choose a target before {IsoTime.FormatWithSpace(since)}, or after a later backup",
+            { } gap when target.Lsn >= gap.Start.Value => $"{gap}; choose a target before it, or after a later backup",
             _ => null,
         };
+
+    /// <summary>False for a restore point and for the end of the archive, whose positions are unknown.</summary>
+    private static bool EndsAfter(BackupInfo backup, RestoreTarget target) =>
+        backup.FinishedAt >= target.Time || backup.Lsn > target.Lsn;
 }

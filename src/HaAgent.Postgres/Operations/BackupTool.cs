@@ -247,6 +247,13 @@ public sealed partial class BackupTool : IBackups
             warning = $"a full backup was taken instead, because files of {incomplete} are missing or truncated";
         }
 
+        // pgBackRest counts an unusable backup toward its retention.
+        if (mayExpire && await JudgeLatestAsync(before, cancellationToken) is [var newest, .., { Defect: null }])
+        {
+            mayExpire = false;
+            warning = $"no backup was expired, because {newest.Problem}";
+        }
+
         await RunBackupAsync(type, mayExpire, isFirst: before is [], cancellationToken);
         var after = await ListAsync(cancellationToken);
         var created = after.ExceptBy(before.Select(Identify), Identify).LastOrDefault()

@@ -36,6 +36,7 @@ public sealed record BackupVerdict(BackupInfo Backup)
         this switch
         {
             { IsOutsideHistory: true } => "it is not in the cluster's timeline history",
+            _ when IncompleteBackup == Backup.Label => "files are missing or truncated",
             { IncompleteBackup: { } label } => $"files of {label} are missing or truncated",
             { MissingOwnSegment: { } segment } => $"its WAL segment {segment} is missing",
             { Backup.Stored.HasPageErrors: true } => "pgBackRest has found page checksum errors in it",

@@ -1,5 +1,6 @@
 using HaAgent.Model.Operations;
 using HaAgent.Postgres.Control;
+using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Provisioning;
@@ -102,13 +103,7 @@ internal sealed class InspectionCopy(ServerContext context, PrivateServer origin
     /// <summary>Copies a directory within its volume, where the file system may be able to share the blocks.</summary>
     private async Task CopyDirectoryAsync(string source, CancellationToken cancellationToken)
     {
-        var withoutLinks = new EnumerationOptions
-        {
-            RecurseSubdirectories = true,
-            AttributesToSkip = FileAttributes.ReparsePoint,
-        };
-        var bytes = new DirectoryInfo(source).EnumerateFiles("*", withoutLinks).Sum(file => file.Length);
-        DiskSpace.Require(bytes, SpaceRemedy, source);
+        DiskSpace.Require(UnixFileSystem.GetTreeSize(source), SpaceRemedy, source);
         var command = new Command(SystemPrograms.Find("cp") ?? "cp", ["-RT", "--reflink=auto", source, source + Suffix])
         {
             Environment = new Dictionary<string, string> { [BackupTool.MarkerVariable] = context.DataDirectory },

@@ -132,8 +132,9 @@ internal sealed class PointInTimeRestore : ICutoverData
             [_exchange.Root, .. (await LocateTablespacesAsync(backup, cancellationToken)).Values]
         );
         var skipped = verdict.NotChecked is [] ? null : $"not checked: {StepOutcome.Join(verdict.NotChecked)}";
+        var ability = verdict.Defect is null ? "can restore" : "will try";
         var source =
-            $"{_context.Options.Name} can restore the backup {backup.Label}{(_target.Name is null ? "" : " or an older one")} ({Quantities.FormatBytes(backup.Bytes)})";
+            $"{_context.Options.Name} {ability} the backup {backup.Label}{(_target.Name is null ? "" : " or an older one")} ({Quantities.FormatBytes(backup.Bytes)})";
         return new()
         {
             Note = StepOutcome.Join(

@@ -28,7 +28,9 @@ public static class RepositoryFindings
             yield return FindingCatalog.BackupUnusable.Warning(
                 "a restore would need an older backup than the last one",
                 verdicts[0].Problem,
-                "Take a full backup. After page checksum errors, first switch over to a member with intact data.",
+                verdicts[0].Backup.Stored is { HasPageErrors: true }
+                    ? "Switch over to a member with intact data, and take a full backup."
+                    : "Take a full backup.",
                 command
             );
         }

@@ -16,6 +16,7 @@ namespace HaAgent.Postgres.Operations;
 /// <remarks>A failure is a <see cref="StepFailedException"/>.</remarks>
 public sealed class RestoreTest
 {
+    private const string Remedy = "run haagentctl backup create, and repeat the test";
     private const string SpaceRemedy = "set haagent.backup.scratch_dir";
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
@@ -49,7 +50,7 @@ public sealed class RestoreTest
             throw new StepFailedException("there is no backup; run haagentctl backup create");
         }
 
-        StepFailedException.Require(verdict.Defect is null, $"{verdict.Problem}; run haagentctl backup create");
+        StepFailedException.Require(verdict.Defect is null, $"{verdict.Problem}; {Remedy}");
         var latest = verdict.Backup;
         RequireTrustedParent();
         DiskSpace.Require(latest.Bytes, SpaceRemedy, _root);
@@ -69,7 +70,7 @@ public sealed class RestoreTest
             await _tool.RestoreAsync(_server.Data, latest, tablespaces: [], cancellationToken);
             await RecoverAsync(restorePoint, cancellationToken);
             await RunQueryAsync(cancellationToken);
-            return new() { NotChecked = $"other backups than {latest.Label}" };
+            return new() { NotChecked = $"backups other than {latest.Label}" };
         }
         finally
         {
@@ -126,7 +127,7 @@ public sealed class RestoreTest
             if (file is null)
             {
                 throw restored.DescribeExit(
-                    "the WAL archive has a gap; run haagentctl backup create",
+                    $"the WAL archive has a gap; {Remedy}",
                     "a tablespace is newer than the last backup; run haagentctl backup create"
                 );
             }

@@ -1,6 +1,6 @@
-using System.IO.Enumeration;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
+using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;
 
@@ -11,12 +11,6 @@ namespace HaAgent.Postgres.Provisioning;
 internal sealed class CopySizeReporter(ServerContext context, TimeSpan pollInterval)
 {
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
-
-    private static readonly EnumerationOptions RecursiveWithoutLinks = new()
-    {
-        RecurseSubdirectories = true,
-        AttributesToSkip = FileAttributes.ReparsePoint,
-    };
 
     public CopySizeReporter(ServerContext context)
         : this(context, TimeSpan.FromSeconds(30)) { }
@@ -95,16 +89,7 @@ internal sealed class CopySizeReporter(ServerContext context, TimeSpan pollInter
     {
         try
         {
-            return new ByteCount(
-                new FileSystemEnumerable<long>(
-                    context.DataDirectory,
-                    (ref FileSystemEntry file) => file.Length,
-                    RecursiveWithoutLinks
-                )
-                {
-                    ShouldIncludePredicate = (ref FileSystemEntry entry) => !entry.IsDirectory,
-                }.Sum()
-            );
+            return new ByteCount(UnixFileSystem.GetTreeSize(context.DataDirectory));
         }
         catch (IOException)
         {

@@ -162,18 +162,18 @@ internal sealed class DataDirectoryManager(ServerContext context)
         DiscardReason reason,
         ArchiveBacklog backlog,
         ReplacedData replaced,
-        string? replacementSystem,
+        ReplicaCreationPlan? replacement,
         CancellationToken cancellationToken
     ) =>
         StepRunner.RunAsync(context, "discarding the data directory", () =>
-            Task.FromResult(Discard(reason, backlog, replaced, replacementSystem, cancellationToken))
+            Task.FromResult(Discard(reason, backlog, replaced, replacement, cancellationToken))
         );
 
     private string? Discard(
         DiscardReason reason,
         ArchiveBacklog backlog,
         ReplacedData replaced,
-        string? replacementSystem,
+        ReplicaCreationPlan? replacement,
         CancellationToken cancellationToken
     )
     {
@@ -198,7 +198,8 @@ internal sealed class DataDirectoryManager(ServerContext context)
             // Write the rewind marker first. If the agent dies during the removal, the marker keeps the next agent
             // process from using the partly removed directory.
             context.RewindMarker.Write();
-            if (context.Configuration.ReplicaMethods[0] is { KeepsData: true } method)
+            var method = context.Configuration.ReplicaMethods[0];
+            if (method.KeepsData && replacement is not { ForceBaseBackup: true })
             {
                 context.CreationMarker.Write(method.Name);
                 KeepFilesForReuse();
@@ -210,7 +211,7 @@ internal sealed class DataDirectoryManager(ServerContext context)
 
             if (_reader.Read() is not DataDirectory.Empty)
             {
-                replaced.KeepIfPossible(GetExclusiveLinkedDirectories(), replacementSystem);
+                replaced.KeepIfPossible(GetExclusiveLinkedDirectories(), replacement?.SystemIdentifier);
             }
         }
 

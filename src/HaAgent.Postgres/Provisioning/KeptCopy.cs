@@ -16,12 +16,6 @@ internal sealed record KeptCopy(string Location, string ReplacementSystem, strin
     private const long MinReservedBytes = 256L << 20;
     private const long MaxReservedBytes = 20L << 30;
 
-    private static readonly EnumerationOptions RecursiveWithoutLinks = new()
-    {
-        RecurseSubdirectories = true,
-        AttributesToSkip = FileAttributes.ReparsePoint,
-    };
-
     /// <summary>False after an interrupted move or deletion. <c>global</c> arrives last and is deleted first.</summary>
     public bool IsComplete => Directory.Exists(Path.Join(Location, "global"));
 
@@ -103,9 +97,7 @@ internal sealed record KeptCopy(string Location, string ReplacementSystem, strin
         foreach (var volume in directories.GroupBy(directory => UnixFileSystem.GetIdentity(directory.Target).Device))
         {
             var path = volume.First().Target;
-            var size = volume
-                .SelectMany(directory => new DirectoryInfo(directory.Target).EnumerateFiles("*", RecursiveWithoutLinks))
-                .Sum(file => file.Length);
+            var size = volume.Sum(directory => UnixFileSystem.GetTreeSize(directory.Target));
             if (size > GetRoom(path))
             {
                 throw new IOException(

@@ -60,7 +60,7 @@ internal sealed class PgRewind(
         {
             return await step();
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or StalledException)
         {
             // The rewind marker is written before pg_rewind starts. If there is no marker, the data directory is not
             // partly overwritten, so the rewind can be retried after an error such as a full disk.

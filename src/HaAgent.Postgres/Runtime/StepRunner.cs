@@ -70,6 +70,10 @@ internal static class StepRunner
         {
             return await body();
         }
+        catch (StalledException e)
+        {
+            return e.Message;
+        }
         catch (Exception e)
             when (e
                     is NpgsqlException

@@ -74,7 +74,8 @@ internal sealed class WorkProbe(ServerContext context, string name, OperationSlo
         pids.RemoveAll(IsBackgroundWalStreamer);
         var (before, elapsed) = (_samples, context.Now - _sampledAt);
         (_samples, _sampledAt) = ([], context.Now);
-        if (Measure(pids, before, elapsed) | _processes.TakeProgress())
+        var hasAdvanced = _processes.TakeProgress();
+        if (Measure(pids, before, elapsed) || hasAdvanced)
         {
             return WorkActivity.Progressing;
         }

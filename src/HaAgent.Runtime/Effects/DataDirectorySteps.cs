@@ -184,9 +184,8 @@ internal sealed class DataDirectorySteps(
             }
         }
 
-        return JobResult.From(
-            await data.DiscardDataDirectoryAsync(discard.Reason, cancellationToken, systemIdentifier)
-        );
+        var replacement = new ReplicaCreationPlan(discard.Leader, discard.ForceBaseBackup, systemIdentifier);
+        return JobResult.From(await data.DiscardDataDirectoryAsync(discard.Reason, cancellationToken, replacement));
     }
 
     private static bool IsLeaderPrimaryOfCluster(DivergenceFacts facts, string systemIdentifier) =>

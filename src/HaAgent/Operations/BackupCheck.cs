@@ -20,7 +20,11 @@ internal sealed class BackupCheck(FeatureContext agent)
     private static readonly TimeSpan SlowInterval = TimeSpan.FromMinutes(10);
 
     private volatile BackupInfo? _latest;
+
+    /// <summary>A judgment that has exceeded <see cref="MaxWait"/>. While it is set, no other one starts.</summary>
     private Judgment? _slow;
+
+    /// <summary>The last judgment that has ended. It is reported, with its age, while a slow one is set.</summary>
     private Judgment? _finished;
 
     public async Task<IEnumerable<Finding>> RunAsync(CheckContext check)
@@ -144,7 +148,7 @@ internal sealed class BackupCheck(FeatureContext agent)
                 command
             ),
             { VerifiedAt: { } time } => FindingCatalog.RestoreTestOld.Ok(
-                $"a restore last worked {FormatAge(time)} ago"
+                $"a restore test last worked {FormatAge(time)} ago"
             ),
             _ when check.Status.Settings.Standby is not null => FindingCatalog.RestoreTestOld.Ok(
                 "no restore test runs in a standby cluster"

@@ -119,7 +119,7 @@ internal sealed class FakeRunningPrimary(TimeProvider clock) : IPostgresServer
     public Task<StepResult> DiscardDataDirectoryAsync(
         DiscardReason reason,
         CancellationToken cancellationToken,
-        string? replacementSystem = null
+        ReplicaCreationPlan? replacement = null
     ) => throw Unexpected();
 
     public Task<StepResult> SetSyncStandbyNamesAsync(string names, CancellationToken cancellationToken) =>

@@ -27,7 +27,10 @@ public class BackupTests : DoctorTestBase
         await leader.QueryAsync("CREATE TABLE t AS SELECT true");
         await RunAsync(Verify);
         Assert.Equal("yes", (await WaitForOnlyProblemsAsync()).GetAnswer("restore"));
-        Assert.Matches("a restore last worked .* ago; not checked: ", (await Cluster.Ctl.RunAsync(["doctor"])).Out);
+        Assert.Matches(
+            "a restore test last worked .* ago; not checked: ",
+            (await Cluster.Ctl.RunAsync(["doctor"])).Out
+        );
         await RunAsync("backup list", expected: "| complete |");
         Assert.NotEmpty(await GetMetricAsync(leader, "haagent_backup_timestamp_seconds"));
         Assert.Equal(["00000002.history"], FindInArchive("*.history").Select(Path.GetFileName));

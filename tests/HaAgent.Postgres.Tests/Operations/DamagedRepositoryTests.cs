@@ -142,8 +142,10 @@ public class DamagedRepositoryTests
         Assert.True(insisted.NeedsInspection || isRefused, insisted.ToString());
     }
 
-    [Fact]
-    public async Task NeitherRestoresNorExtendsABrokenBackup()
+    [Theory]
+    [InlineData(BackupType.Incr)]
+    [InlineData(BackupType.Full)]
+    public async Task NeitherRestoresNorCountsOnABrokenBackup(BackupType next)
     {
         await using var sample = await SampleRepository.StartAsync("repo1-retention-full=2");
         await sample.BackUpAsync(BackupType.Full);
@@ -155,7 +157,7 @@ public class DamagedRepositoryTests
         Assert.Equal(sample.Rows, (await sample.RestoreAsync(End)).Rows);
 
         File.Delete(bundle);
-        await sample.Tool.CreateAsync(BackupType.Incr, mayExpire: true, Cancellation);
+        await sample.Tool.CreateAsync(next, mayExpire: true, Cancellation);
         var backups = await sample.Tool.ListWithStatusAsync(default, Cancellation);
         Assert.Equal(
             ["full complete", "full unusable", "full complete"],

@@ -13,6 +13,22 @@ namespace HaAgent.Postgres.Tests.Provisioning;
 public class ReplacedDataTests
 {
     [Fact]
+    public async Task KeepsData_WhenBaseBackupOverridesAMethodThatReusesFiles()
+    {
+        await using var a = await StartPrimaryAsync(configuration =>
+        {
+            configuration["postgresql"]!["create_replica_methods"] = new JsonArray("delta");
+            configuration["postgresql"]!["delta"] = new JsonObject { ["command"] = "/bin/false", ["keep_data"] = true };
+        });
+        await a.StopAsync();
+        var replacement = new ReplicaCreationPlan(Source: null, ForceBaseBackup: true);
+
+        AssertSucceeded(await a.Server.DiscardDataDirectoryAsync(DiscardReason.Requested, Cancellation, replacement));
+
+        Assert.True(File.Exists(Path.Join(Assert.Single(FindKept(a)).Location, PgControlFile.RelativePath)));
+    }
+
+    [Fact]
     [Slow]
     public async Task KeepsUsableData_UntilTheReplacementStreamsAndNoServerUsesIt()
     {

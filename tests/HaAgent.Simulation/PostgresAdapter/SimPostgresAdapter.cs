@@ -352,7 +352,7 @@ internal sealed class SimPostgresAdapter : IPostgresServer
     public Task<StepResult> DiscardDataDirectoryAsync(
         DiscardReason reason,
         CancellationToken cancellationToken,
-        string? replacementSystem = null
+        ReplicaCreationPlan? replacement = null
     ) =>
         RunStepAsync(() =>
             _rejoinJobs.SaveUnarchivedWal() is { } problem

@@ -55,6 +55,7 @@ internal static class ReinitializationRules
         var job = view.State.Procedure is Reinitialization { RequiresSameSystem: true }
             ? new JobSpec.Discard(DiscardReason.Requested, primary)
             : new JobSpec.Discard(DiscardReason.Requested, primary, view.Cluster?.Initialize ?? "");
+        job = job with { ForceBaseBackup = view.State.Procedure is Reinitialization { FromLeader: true } };
         return RepairRules.WaitForOtherPrimary(view, primary)
             ?? JobDecisions.StartRepair(
                 view,

@@ -292,6 +292,9 @@ public abstract record JobSpec
     /// </param>
     public sealed record Discard(DiscardReason Reason, Upstream? Leader, string SystemIdentifier = "") : JobSpec
     {
+        /// <summary>Whether pg_basebackup will create the new data, regardless of the configured methods.</summary>
+        public bool ForceBaseBackup { get; init; }
+
         public override string Label =>
             Reason switch
             {
