@@ -149,8 +149,13 @@ internal sealed class PrivateServer(ServerContext context, string data)
     }
 
     /// <summary>Waits for a clean shutdown.</summary>
-    public Task StopAsync(CancellationToken cancellationToken) =>
-        SignalAsync(PidFd.SigInt, Instant.Never, cancellationToken);
+    public async Task StopAsync(CancellationToken cancellationToken)
+    {
+        await SignalAsync(PidFd.SigInt, Instant.Never, cancellationToken);
+
+        // The postmaster removes its lock file before it exits.
+        await KillAsync();
+    }
 
     /// <summary>Ends the server if it is running, and removes its socket.</summary>
     public async Task RemoveAsync()
@@ -195,8 +200,12 @@ internal sealed class PrivateServer(ServerContext context, string data)
         }
     }
 
+    /// <summary>An exiting process loses its command line before it leaves the directory.</summary>
     private bool IsOwnProcess(int pid) =>
         UnixFileSystem.GetIdentity($"/proc/{pid}/cwd") is { IsKnown: true } directory
         && directory == UnixFileSystem.GetIdentity(data)
-        && ProcFs.ReadList(pid, "cmdline").FirstOrDefault("").Contains("postgres", StringComparison.Ordinal);
+        && (
+            ProcScan.IsPostgres(pid)
+            || ProcFs.ReadList(pid, "cmdline").FirstOrDefault("").Contains("postgres", StringComparison.Ordinal)
+        );
 }
