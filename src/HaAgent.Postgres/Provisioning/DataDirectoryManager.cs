@@ -195,23 +195,24 @@ internal sealed class DataDirectoryManager(ServerContext context)
 
             backlog.SaveBeforeRemoval(cancellationToken);
 
-            // Write the rewind marker first. If the agent dies during the removal, the marker keeps the next agent
-            // process from using the partly removed directory.
-            context.RewindMarker.Write();
-            var method = context.Configuration.ReplicaMethods[0];
-            if (method.KeepsData && replacement is not { ForceBaseBackup: true })
+            var system = replacement?.SystemIdentifier;
+            if (context.Configuration.ReplicaMethods[0].KeepsData && replacement is not { ForceBaseBackup: true })
             {
-                context.CreationMarker.Write(method.Name);
-                KeepFilesForReuse();
-                backlog.Kept.Delete();
-                context.RewindMarker.Remove();
-                PgLog.FilesKept(context.Log, context.DataDirectory, method.Name);
+                DiscardForReuse(backlog, replaced, system, cancellationToken);
                 return null;
             }
 
+            // Write the rewind marker first. If the agent dies during the removal, the marker keeps the next agent
+            // process from using the partly removed directory.
+            context.RewindMarker.Write();
             if (_reader.Read() is not DataDirectory.Empty)
             {
-                replaced.KeepIfPossible(GetExclusiveLinkedDirectories(), replacement?.SystemIdentifier);
+                replaced.KeepIfPossible(
+                    GetExclusiveLinkedDirectories(),
+                    system,
+                    leavesOriginals: false,
+                    cancellationToken
+                );
             }
         }
 
@@ -220,6 +221,30 @@ internal sealed class DataDirectoryManager(ServerContext context)
         ClearRecordedTablespaces();
         context.CreationMarker.Remove();
         return null;
+    }
+
+    /// <summary>Leaves the files for a method that overwrites them, and keeps a copy of intact data.</summary>
+    private void DiscardForReuse(
+        ArchiveBacklog backlog,
+        ReplacedData replaced,
+        string? system,
+        CancellationToken cancellationToken
+    )
+    {
+        if (_reader.Read() is DataDirectory.Initialized { IsDamaged: false })
+        {
+            replaced.KeepIfPossible(GetExclusiveLinkedDirectories(), system, leavesOriginals: true, cancellationToken);
+        }
+
+        // The operator may have started the server during the copy.
+        UnusedData.Verify(context, context.DataDirectory);
+        var method = context.Configuration.ReplicaMethods[0].Name;
+        context.RewindMarker.Write();
+        context.CreationMarker.Write(method);
+        KeepFilesForReuse();
+        backlog.Kept.Delete();
+        context.RewindMarker.Remove();
+        PgLog.FilesKept(context.Log, context.DataDirectory, method);
     }
 
     private void RemoveOrMoveAside(DiscardReason reason)

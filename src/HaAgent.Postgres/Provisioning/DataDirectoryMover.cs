@@ -59,6 +59,53 @@ internal sealed class DataDirectoryMover(ServerContext context, string suffix = 
         RedirectLinks(GetDestination(realPath), linkedDirectories);
     }
 
+    /// <summary>Like <see cref="MoveContentsAside"/>, but leaves the originals. A failure is not undone.</summary>
+    public void CopyContentsAside(
+        string realPath,
+        List<LinkedDirectory> linkedDirectories,
+        CancellationToken cancellationToken
+    )
+    {
+        foreach (var directory in linkedDirectories.Append(new(context.DataDirectory, realPath, Prefix: "")))
+        {
+            Copy(directory.GetOwnEntries(), GetDestination(directory.Target), cancellationToken);
+        }
+
+        RedirectLinks(GetDestination(realPath), linkedDirectories);
+    }
+
+    private static void Copy(
+        IEnumerable<FileSystemInfo> entries,
+        string destination,
+        CancellationToken cancellationToken
+    )
+    {
+        UnixFileSystem.CreatePrivateDirectories(destination);
+        foreach (var entry in entries.OrderBy(entry => entry.Name == "global"))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            var copy = Path.Join(destination, entry.Name);
+            if (entry.LinkTarget is { } target)
+            {
+                File.CreateSymbolicLink(copy, target);
+            }
+            else if (entry is DirectoryInfo directory)
+            {
+                Copy(directory.GetFileSystemInfos(), copy, cancellationToken);
+            }
+            else if (entry is FileInfo { Length: 0 })
+            {
+                File.WriteAllBytes(copy, []); // It may be a socket or a pipe, which cannot be read.
+            }
+            else
+            {
+                UnixFileSystem.LinkOrCopy(entry.FullName, copy, mayLink: false);
+            }
+        }
+
+        UnixFileSystem.FsyncDirectory(destination);
+    }
+
     private void Undo()
     {
         while (_undo.TryPop(out var undo))

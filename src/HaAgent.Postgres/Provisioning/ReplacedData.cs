@@ -30,7 +30,13 @@ internal sealed class ReplacedData : IDisposable
 
     /// <summary>Moves the contents of the data directory aside, or else logs why that is impossible.</summary>
     /// <param name="replacementSystem">The replacement's system identifier; null for that of the present data.</param>
-    public void KeepIfPossible(List<LinkedDirectory> linked, string? replacementSystem)
+    /// <param name="leavesOriginals">Whether to copy the files instead, for a method that overwrites them.</param>
+    public void KeepIfPossible(
+        List<LinkedDirectory> linked,
+        string? replacementSystem,
+        bool leavesOriginals,
+        CancellationToken cancellationToken
+    )
     {
         var system = replacementSystem ?? (_reader.Read() as DataDirectory.Initialized)?.SystemIdentifier ?? "";
         try
@@ -43,7 +49,7 @@ internal sealed class ReplacedData : IDisposable
                     TryDelete(copy, "it is the result of a failed rebuild");
                 }
 
-                KeptCopy.Create(_context, linked, system);
+                KeptCopy.Create(_context, linked, system, leavesOriginals, cancellationToken);
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

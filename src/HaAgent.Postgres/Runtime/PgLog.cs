@@ -93,7 +93,11 @@ internal static partial class PgLog
     )]
     public static partial void ParameterRaised(ILogger logger, string parameter, string value);
 
-    [LoggerMessage(EventId = 4013, Level = LogLevel.Warning, Message = "Moved {DataDirectory} aside to {Target}")]
+    [LoggerMessage(
+        EventId = 4013,
+        Level = LogLevel.Warning,
+        Message = "Set the files of {DataDirectory} aside in {Target}"
+    )]
     public static partial void MovedAside(ILogger logger, string dataDirectory, string target);
 
     [LoggerMessage(

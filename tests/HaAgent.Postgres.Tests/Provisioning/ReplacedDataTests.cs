@@ -12,20 +12,37 @@ namespace HaAgent.Postgres.Tests.Provisioning;
 
 public class ReplacedDataTests
 {
-    [Fact]
-    public async Task KeepsData_WhenBaseBackupOverridesAMethodThatReusesFiles()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task KeepsData_WhenTheMethodReusesFiles(bool forceBaseBackup)
     {
-        await using var a = await StartPrimaryAsync(configuration =>
+        await using var a = await StartPrimaryAsync(change: configuration =>
         {
             configuration["postgresql"]!["create_replica_methods"] = new JsonArray("delta");
             configuration["postgresql"]!["delta"] = new JsonObject { ["command"] = "/bin/false", ["keep_data"] = true };
         });
+        var tablespace = await LinkedDirectoryTests.CreateTablespaceAsync(a, "one");
         await a.StopAsync();
-        var replacement = new ReplicaCreationPlan(Source: null, ForceBaseBackup: true);
+        var replacement = new ReplicaCreationPlan(Source: null, forceBaseBackup);
 
         AssertSucceeded(await a.Server.DiscardDataDirectoryAsync(DiscardReason.Requested, Cancellation, replacement));
 
-        Assert.True(File.Exists(Path.Join(Assert.Single(FindKept(a)).Location, PgControlFile.RelativePath)));
+        Assert.Equal(!forceBaseBackup, Directory.Exists(Path.Join(a.Options.DataDirectory, "base")));
+        Directory.Delete(tablespace, recursive: true);
+        using var context = new ServerContext(a.Options, [], Clock, a.Log, a.Log);
+        var inspection = new PrivateServer(context, Assert.Single(FindKept(a)).Location);
+        try
+        {
+            inspection.Configure([]);
+            await inspection.StartAsync(binDirectory: null, Cancellation);
+            await using var session = await inspection.ConnectAsync("postgres", Cancellation);
+            Assert.Equal("1", (await session.QueryAsync("SELECT x::text FROM public.in_one"))[0][0]);
+        }
+        finally
+        {
+            await inspection.RemoveAsync();
+        }
     }
 
     [Fact]
