@@ -124,6 +124,8 @@ public sealed class AdviceCommands(string scope, NodeName member)
 
     public string Forget() => Ctl("forget", member.Value);
 
+    public string Switchover() => Ctl("switchover");
+
     public string FlushSwitchover() => Ctl("flush", "switchover");
 
     public string AbortOperation() => Ctl("operation abort");

@@ -45,6 +45,9 @@ public sealed record StoredBackup(RepositoryPath Parent, string[] References, lo
 
     /// <summary>The cluster's WAL archive in each repository; null if a repository cannot be read.</summary>
     public RepositoryPath[]? Archives { get; init; }
+
+    /// <summary>The number of another repository in which the stanza cannot be read; null if there is none.</summary>
+    public long? FailedRepository { get; init; }
 }
 
 /// <summary>A relative path in one of pgBackRest's repositories.</summary>

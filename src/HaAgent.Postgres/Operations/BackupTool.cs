@@ -24,6 +24,9 @@ public sealed partial class BackupTool : IBackups
     private const string UnlistedBackup = "the new backup, because haagent.backup.list_command is not set";
     private const int MaxWarnings = 20;
     private const int WrongHostExitCode = 72;
+    private const int MissingStanzaStatus = 1;
+    private const int NoBackupStatus = 2;
+    private const int MissingInfoFileStatus = 3;
     private const int UnreadableRepositoryStatus = 99;
     private static readonly TimeSpan ListTimeout = TimeSpan.FromMinutes(1);
 
@@ -99,13 +102,15 @@ public sealed partial class BackupTool : IBackups
     {
         var expected = await RepositoryReader.AskServerAsync(_context, Timeline.Unknown, cancellationToken);
         string[] skipped = expected.Flushed.IsKnown ? [] : ["the end of the WAL archive"];
-        var all = new RepositoryReader(_context, this, backups, expected).JudgeAsync(backups, cancellationToken);
+        var reader = new RepositoryReader(_context, this, backups, expected);
+        var all = reader.JudgeAsync(backups, cancellationToken);
         var verdicts = new List<BackupVerdict>();
         await foreach (var verdict in all.Where(verdict => !verdict.IsOutsideHistory))
         {
             verdicts.Add(verdict with { NotChecked = [.. verdict.NotChecked, .. skipped] });
             if (verdict.Defect is null)
             {
+                verdicts[^1] = await reader.AddRisksAsync(verdicts[^1], cancellationToken);
                 break;
             }
         }
@@ -254,7 +259,8 @@ public sealed partial class BackupTool : IBackups
             warning = $"no backup was expired, because {newest.Problem}";
         }
 
-        await RunBackupAsync(type, mayExpire, isFirst: before is [], cancellationToken);
+        var expiresLater = mayExpire && await MayExpireOnlyFullBackupAsync(before, type, cancellationToken);
+        await RunBackupAsync(type, mayExpire && !expiresLater, isFirst: before is [], cancellationToken);
         var after = await ListAsync(cancellationToken);
         var created = after.ExceptBy(before.Select(Identify), Identify).LastOrDefault()
             ?? throw new StepFailedException(
@@ -265,6 +271,11 @@ public sealed partial class BackupTool : IBackups
         // Damaged pages are a fault of the server, which another attempt would only copy again.
         var isComplete = verdict is { IsOutsideHistory: false, IncompleteBackup: null, MissingOwnSegment: null };
         StepFailedException.Require(isComplete, $"{verdict.Problem}");
+        if (expiresLater && verdict.Defect is null)
+        {
+            warning = await ExpireAsync(created, cancellationToken);
+        }
+
         return new()
         {
             Warning = StepOutcome.Join(warning, verdict.Problem),
@@ -273,6 +284,50 @@ public sealed partial class BackupTool : IBackups
 
         static (string, DateTimeOffset) Identify(BackupInfo backup) => (backup.Label, backup.FinishedAt);
     }
+
+    /// <summary>With a retention of one, pgBackRest would delete that backup before the new one is judged.</summary>
+    private async Task<bool> MayExpireOnlyFullBackupAsync(
+        BackupInfo[] backups,
+        BackupType type,
+        CancellationToken cancellationToken
+    )
+    {
+        var repository = backups.Min(backup => backup.Stored?.Parent.Repository);
+        var count = backups.Count(backup => backup.Stored?.Parent.Repository == repository && backup.Type == "full");
+        if (CreateCommand is not null || type != BackupType.Full || count != 1)
+        {
+            return false;
+        }
+
+        var help = await ReadAsync(["help", "backup", "expire-auto"], cancellationToken);
+        return !help.Contains("current: false", StringComparison.Ordinal);
+    }
+
+    /// <summary>Applies the retention of a backup's repository. Returns a warning if that fails.</summary>
+    private async Task<string?> ExpireAsync(BackupInfo backup, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var options = backup.Stored?.Parent.GetOptions() ?? [];
+            await RunAsync(
+                [.. PgBackRest, .. options, "--log-level-console=error", "expire"],
+                ProcessRunner.UntilStalled,
+                cancellationToken
+            );
+            return null;
+        }
+        catch (StepFailedException e)
+        {
+            return $"no backup was expired: {e.Message}";
+        }
+    }
+
+    /// <summary>Creating a stanza again would fail while an asynchronous archiver holds its lock.</summary>
+    private async Task<bool> HasEmptyStanzaAsync(CancellationToken cancellationToken) =>
+        JsonInput
+            .Parse(await QueryAsync(["info"], cancellationToken))
+            .GetItems()
+            .Any(stanza => stanza.GetInteger("status", "code") == NoBackupStatus);
 
     /// <summary>Returns the backup on which pgBackRest would base a new one in its first repository, or null.</summary>
     private static BackupInfo? FindPrior(BackupInfo[] backups, BackupType type)
@@ -304,7 +359,7 @@ public sealed partial class BackupTool : IBackups
         var name = type.ToString().ToLowerInvariant();
         string[] options = mayExpire ? [] : ["--no-expire-auto"];
         var custom = CreateCommand;
-        if (custom is null && isFirst)
+        if (custom is null && isFirst && !await HasEmptyStanzaAsync(cancellationToken))
         {
             await RunAsync([.. PgBackRest, "stanza-create"], ProcessRunner.UntilStalled, cancellationToken);
         }
@@ -319,13 +374,13 @@ public sealed partial class BackupTool : IBackups
 
     /// <summary>Restores a backup. Links and tablespaces are redirected away from the server's own.</summary>
     /// <param name="tablespaces">Directories by OID. Any other tablespace is placed next to the restored data.</param>
-    internal Task RestoreAsync(
+    internal async Task RestoreAsync(
         string directory,
         BackupInfo backup,
         Dictionary<string, string> tablespaces,
         CancellationToken cancellationToken
     ) =>
-        RunAsync(
+        await RunAsync(
             Expand(Expand(BackupSchema.Restore.Read(_settings), "%p", directory), "%l", backup.Label)
                 ??
                 [
@@ -340,12 +395,22 @@ public sealed partial class BackupTool : IBackups
                     "--no-link-all",
                     "--target-timeline=current", // The agent chooses the timeline, so pgBackRest need not check it.
                     $"--spool-path={directory}.spool", // A restore empties the spool of asynchronous archiving.
+                    .. await GetPageErrorOptionsAsync(backup, cancellationToken),
                     ShowWarnings,
                     "restore",
                 ],
             ProcessRunner.UntilStalled,
             cancellationToken
         );
+
+    /// <summary>Only the operator chooses a backup with page errors, but newer versions would refuse it.</summary>
+    private async Task<string[]> GetPageErrorOptionsAsync(BackupInfo backup, CancellationToken cancellationToken)
+    {
+        var help = backup.Stored is { HasPageErrors: true }
+            ? await ReadAsync(["help", "restore"], cancellationToken)
+            : "";
+        return help.Contains("--checksum-page-error", StringComparison.Ordinal) ? ["--no-checksum-page-error"] : [];
+    }
 
     /// <summary>Returns the locations of a backup's tablespaces by OID; none for another tool.</summary>
     internal async Task<Dictionary<string, string>> ListTablespacesAsync(
@@ -459,7 +524,14 @@ public sealed partial class BackupTool : IBackups
             FirstSegment = GetSegment("start"),
             LastSegment = GetSegment("stop"),
             Archives = isUnreadable ? null : [.. archives],
+            FailedRepository = repositories.Where(HasFailed).Select(repo => repo.GetInteger("key")).FirstOrDefault(),
         };
+
+        static bool HasFailed(JsonElement repository) =>
+            repository.GetInteger("status", "code")
+                is MissingStanzaStatus
+                    or MissingInfoFileStatus
+                    or UnreadableRepositoryStatus;
 
         // With a single repository in the list, the configured command may already have the option --repo.
         RepositoryPath Locate(JsonElement entry, string path) =>

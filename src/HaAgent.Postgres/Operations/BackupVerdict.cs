@@ -25,6 +25,15 @@ public sealed record BackupVerdict(BackupInfo Backup)
     /// <summary>A missing history file that only a recovery to the timeline <c>latest</c> needs.</summary>
     public string? MissingEarlierHistory { get; init; }
 
+    /// <summary>The history file of a later timeline, which a recovery to <c>latest</c> would follow.</summary>
+    public string? ForeignHistory { get; init; }
+
+    /// <summary>The location of a tablespace that was created after the backup, which a restore cannot pass.</summary>
+    public string? LaterTablespace { get; init; }
+
+    /// <summary>Why a restore from another repository would fail, as a clause.</summary>
+    public string? OtherRepositoryProblem { get; init; }
+
     /// <summary>Where the continuous WAL ends; unknown if that was not checked.</summary>
     public Lsn WalEnd { get; init; }
 

@@ -54,8 +54,46 @@ public static class RepositoryFindings
             );
         }
 
+        foreach (var risk in DescribeRisks(usable, commands))
+        {
+            yield return risk;
+        }
+
         yield return FindingCatalog.BackupUnusable.Ok(
             $"not checked: {StepOutcome.Join([.. usable.NotChecked, BackupVerdict.FileContents])}"
         );
+    }
+
+    private static IEnumerable<Finding> DescribeRisks(BackupVerdict usable, AdviceCommands commands)
+    {
+        if (usable.ForeignHistory is { } file)
+        {
+            yield return FindingCatalog.ArchiveGap.Warning(
+                "the WAL archive has another server's timeline, which a recovery to \"latest\" would follow",
+                file,
+                "Stop that server's archiving. Then switch over, which starts a later timeline.",
+                commands.Switchover()
+            );
+        }
+
+        if (usable.LaterTablespace is { } location)
+        {
+            yield return FindingCatalog.BackupUnusable.Warning(
+                "a restore cannot pass the creation of a tablespace after the last backup",
+                location,
+                "Take a backup.",
+                commands.CreateBackup()
+            );
+        }
+
+        if (usable.OtherRepositoryProblem is { } problem)
+        {
+            yield return FindingCatalog.BackupUnusable.Warning(
+                "a restore from one of the repositories would fail",
+                problem,
+                "Repair that repository, and take a full backup in it.",
+                commands.ListBackups()
+            );
+        }
     }
 }

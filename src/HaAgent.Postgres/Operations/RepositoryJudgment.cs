@@ -62,6 +62,13 @@ internal sealed class RepositoryJudgment(ExpectedWal expected, ArchiveListing? a
                 };
         }
 
+        // Only the primary knows that its timeline is the latest one of the cluster.
+        var nextHistory = TimelineHistory.GetFileName(new(expected.Timeline.Value + 1));
+        if (expected.Flushed.IsKnown && archive.Files.ContainsKey(nextHistory))
+        {
+            verdict = verdict with { ForeignHistory = nextHistory };
+        }
+
         return FollowWal(archive, verdict, archive.GetStart(first));
     }
 

@@ -65,6 +65,40 @@ internal sealed partial class RepositoryReader(
         }
     }
 
+    /// <summary>Adds the checks that concern only the latest usable backup.</summary>
+    public async Task<BackupVerdict> AddRisksAsync(BackupVerdict verdict, CancellationToken cancellationToken)
+    {
+        if (verdict.Backup.Stored is not { } stored)
+        {
+            return verdict;
+        }
+
+        // pgBackRest restores from the first repository that has a backup, even if another has a later one.
+        var others = backups
+            .Where(backup => backup.Stored?.Parent != stored.Parent)
+            .GroupBy(backup => backup.Stored?.Parent, (_, inRepository) => inRepository.Last());
+        var unusable = await JudgeAsync(others, cancellationToken)
+            .FirstOrDefaultAsync(other => other is { IsOutsideHistory: false, Defect: not null }, cancellationToken);
+        var tablespaces = await TryAsync(FindLaterTablespacesAsync(verdict.Backup, cancellationToken));
+        return verdict with
+        {
+            OtherRepositoryProblem = stored.FailedRepository is { } number
+                ? $"the stanza cannot be read in repository {number}"
+                : unusable?.Problem,
+            LaterTablespace = tablespaces?.FirstOrDefault(),
+            NotChecked = tablespaces is null ? [.. verdict.NotChecked, "the tablespaces"] : verdict.NotChecked,
+        };
+    }
+
+    /// <summary>Returns the locations of the local tablespaces that a backup lacks.</summary>
+    private async Task<List<string>?> FindLaterTablespacesAsync(BackupInfo backup, CancellationToken cancellationToken)
+    {
+        var directory = new DirectoryInfo(Path.Join(context.DataDirectory, "pg_tblspc"));
+        var links = directory.Exists && tool.RestoresWithPgBackRest ? directory.GetFileSystemInfos() : [];
+        var included = links is [] ? [] : await tool.ListTablespacesAsync(backup, cancellationToken);
+        return [.. links.ExceptBy(included.Keys, link => link.Name).Select(link => link.LinkTarget).OfType<string>()];
+    }
+
     /// <summary>Does not use <c>pg_stat_archiver</c>, which a crash resets, and which names only one file.</summary>
     private static async Task<ExpectedWal?> AskPrimaryAsync(ServerContext context, CancellationToken cancellationToken)
     {
@@ -118,7 +152,7 @@ internal sealed partial class RepositoryReader(
             var member = Array.Find(backups, other => other.Label == label && other.Stored?.Parent == stored.Parent);
             var files = await ListAsync(stored.Parent.Join(label), ["--recurse"], cancellationToken);
             var data = files.Where(file => !file.Name.StartsWith(Manifest, StringComparison.Ordinal));
-            var hasManifest = files.Exists(file => file.Name == Manifest);
+            var hasManifest = files.Exists(file => file is { Name: Manifest, Bytes: > 0 });
             chain.Add(new(label, hasManifest, data.Sum(file => file.Bytes), member?.Stored?.WrittenBytes));
         }
 
@@ -148,9 +182,14 @@ internal sealed partial class RepositoryReader(
                 entries.AddRange(await ListAsync(archive.Join(directory.Name), [], cancellationToken));
             }
 
-            foreach (var file in entries.Where(entry => entry.Bytes > 0 && ArchivedFile().IsMatch(entry.Name)))
+            // archive-get fails for a segment that is stored with two different checksums.
+            var unambiguous = entries
+                .Where(entry => entry.Bytes > 0 && ArchivedFile().IsMatch(entry.Name))
+                .GroupBy(entry => entry.Name.Split('-')[0])
+                .Where(copies => copies.DistinctBy(copy => Path.GetFileNameWithoutExtension(copy.Name)).Count() == 1);
+            foreach (var copies in unambiguous)
             {
-                files.TryAdd(file.Name.Split('-')[0], file.WrittenAt);
+                files.TryAdd(copies.Key, copies.First().WrittenAt);
             }
 
             if (backup.Timeline < expected.Timeline.Value && files.ContainsKey(historyFile))

@@ -102,7 +102,7 @@ internal sealed class RestoredServer(ServerContext context, BackupTool tool, Pri
         {
             var log when log.Contains("Tablespace/CREATE", StringComparison.Ordinal) => newTablespace,
             var log when log.Contains("could not restore file", StringComparison.Ordinal) =>
-                "the WAL archive cannot be read",
+                "the WAL archive cannot be read; if the file in the log is damaged, only a target before it can be restored",
             var log when log.Contains("recovery ended before", StringComparison.Ordinal) => missedTarget,
             var log when IncompleteBackupMessages.Any(log.Contains) =>
                 "WAL that the backup needs is missing or damaged; use another backup",

@@ -16,8 +16,8 @@ internal sealed class BackupCheck(FeatureContext agent)
     /// <summary>A check must end within 7 s. The judgment of a large repository continues in the background.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
 
-    /// <summary>Limits the requests to a repository whose judgment takes longer than that.</summary>
-    private static readonly TimeSpan SlowInterval = TimeSpan.FromMinutes(10);
+    /// <summary>To limit the requests, a slow judgment is repeated only after this multiple of its duration.</summary>
+    private const int SlowIntervalFactor = 20;
 
     private volatile BackupInfo? _latest;
 
@@ -92,15 +92,17 @@ internal sealed class BackupCheck(FeatureContext agent)
             return [];
         }
 
-        if (_slow is { Verdicts.IsCompleted: true } slow)
+        if (_slow is { Duration.IsCompleted: true } slow)
         {
+            var isRecent = now - slow.StartedAt < await slow.Duration * SlowIntervalFactor;
             _finished = slow;
-            _slow = slow.LastLabel == last.Label && now - slow.StartedAt < SlowInterval ? slow : null;
+            _slow = slow.LastLabel == last.Label && isRecent ? slow : null;
         }
 
         if (_slow is null)
         {
-            var started = new Judgment(last.Label, now, tool.JudgeLatestAsync(backups, CancellationToken.None));
+            var verdicts = tool.JudgeLatestAsync(backups, CancellationToken.None);
+            var started = new Judgment(last.Label, now, verdicts, MeasureAsync(verdicts));
             if (await Task.WhenAny(started.Verdicts, timeout) != timeout)
             {
                 _finished = started;
@@ -117,6 +119,13 @@ internal sealed class BackupCheck(FeatureContext agent)
 
         var changes = $"the repository's changes of the last {FormatAge(finished.StartedAt)}";
         return (await finished.Verdicts).ConvertAll(old => old with { NotChecked = [.. old.NotChecked, changes] });
+    }
+
+    private async Task<TimeSpan> MeasureAsync(Task work)
+    {
+        var start = agent.Clock.GetTimestamp();
+        await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return agent.Clock.GetElapsedTime(start);
     }
 
     private Finding JudgeAge(DateTimeOffset time, CheckContext check) =>
@@ -166,5 +175,10 @@ internal sealed class BackupCheck(FeatureContext agent)
     private string FormatAge(DateTimeOffset time) =>
         Quantities.FormatSeconds((agent.Clock.GetUtcNow() - time).TotalSeconds);
 
-    private sealed record Judgment(string LastLabel, DateTimeOffset StartedAt, Task<List<BackupVerdict>> Verdicts);
+    private sealed record Judgment(
+        string LastLabel,
+        DateTimeOffset StartedAt,
+        Task<List<BackupVerdict>> Verdicts,
+        Task<TimeSpan> Duration
+    );
 }

@@ -136,10 +136,60 @@ public class DamagedRepositoryTests
             StringComparison.Ordinal
         );
         var (insisted, _) = await sample.RestoreAsync(End with { Backup = flagged });
+        Assert.True(insisted.NeedsInspection, insisted.ToString());
+    }
 
-        // Newer versions of pgBackRest refuse such a backup themselves, with their exit code for a checksum error.
-        var isRefused = insisted.Error?.Contains("exit code 26", StringComparison.Ordinal) == true;
-        Assert.True(insisted.NeedsInspection || isRefused, insisted.ToString());
+    [Theory]
+    [InlineData("y", 1)]
+    [InlineData("n", 2)]
+    public async Task ExpiresTheOnlyBackup_OnlyForAUsableOne(string expireAuto, int intactBackups)
+    {
+        await using var sample = await SampleRepository.StartAsync($"repo1-retention-full=1\nexpire-auto={expireAuto}");
+        await sample.Primary.QueryAsync("CREATE TABLE decayed AS SELECT generate_series(1, 1000)");
+        await sample.BackUpAsync(BackupType.Full);
+        await sample.Tool.CreateAsync(BackupType.Full, mayExpire: true, Cancellation);
+        var table = await sample.Primary.QueryAsync("SELECT pg_relation_filepath('decayed')");
+        SampleRepository.Corrupt(Path.Join(sample.Primary.Options.DataDirectory, table), offset: 8000);
+
+        await sample.Tool.CreateAsync(BackupType.Full, mayExpire: true, Cancellation);
+        await sample.Tool.CreateAsync(BackupType.Full, mayExpire: true, Cancellation);
+
+        var backups = await sample.Tool.ListWithStatusAsync(default, Cancellation);
+        Assert.Equal(intactBackups, backups.Count(backup => backup.Status == "complete"));
+    }
+
+    [Theory]
+    [InlineData("cd archive/demo/*/; printf '1\\t0/1000000\\tcopy\\n' >00000002.history", "another server's timeline")]
+    [InlineData("rm -r backup/demo/2*F/bundle", "one of the repositories")]
+    [InlineData("rm second/backup/demo/backup.info*", "one of the repositories")]
+    [InlineData("truncate -s 0 second/backup/demo/2*F/backup.manifest*", "backup")]
+    [InlineData("for f in $(find . -name '0*-*'); do cp $f ${f%-*}-0123; done", "no base backup is usable")]
+    public async Task DoesNotAnswerYes_WhenAListingShowsAFault(string script, string expected)
+    {
+        await using var sample = await SampleRepository.StartAsync("repo2-path=%r/second\nrepo2-bundle=y");
+        await sample.BackUpAsync(BackupType.Full);
+        (await SampleRepository.RunAsync($"{sample.PgBackRest} --repo=2 backup")).EnsureSuccess();
+        Assert.Equal(AnswerKind.Yes, (await sample.AskDoctorAsync()).Answer);
+
+        (await SampleRepository.RunAsync($"cd {sample.Root}; {script}")).EnsureSuccess();
+
+        var doctor = await sample.AskDoctorAsync();
+        Assert.NotEqual(AnswerKind.Yes, doctor.Answer);
+        Assert.Contains(expected, doctor.Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task ReportsANewTablespace_UntilTheNextBackup()
+    {
+        await using var sample = await SampleRepository.StartAsync();
+        await sample.BackUpAsync(BackupType.Full);
+        var location = Directory.CreateDirectory(Path.Join(sample.Primary.RootDirectory, "space")).FullName;
+        await sample.Primary.QueryAsync($"CREATE TABLESPACE space LOCATION '{location}'");
+        Assert.Equal(AnswerKind.AtRisk, (await sample.AskDoctorAsync()).Answer);
+
+        await sample.BackUpAsync(BackupType.Incr);
+
+        Assert.Equal(AnswerKind.Yes, (await sample.AskDoctorAsync()).Answer);
     }
 
     [Theory]
