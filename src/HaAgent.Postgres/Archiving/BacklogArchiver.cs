@@ -41,7 +41,7 @@ internal sealed class BacklogArchiver : IAsyncDisposable
         _gaps = gaps;
         var never = Timeout.InfiniteTimeSpan;
         _timer = context.Clock.CreateTimer(state => _ = RunPassAsync(), null, never, never);
-        context.Readings.Changed += WakeAfterPromotion;
+        context.Readings.Changed += WakeOnNewTimeline;
     }
 
     /// <summary>Begins a pass. No timer runs while the backlog is empty.</summary>
@@ -93,7 +93,7 @@ internal sealed class BacklogArchiver : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        _context.Readings.Changed -= WakeAfterPromotion;
+        _context.Readings.Changed -= WakeOnNewTimeline;
         _timer.Dispose();
         _ = await TryEndPassAsync().ConfigureAwait(false) || await _gate.WaitAsync(GracePeriod).ConfigureAwait(false);
     }
@@ -111,7 +111,7 @@ internal sealed class BacklogArchiver : IAsyncDisposable
         return false;
     }
 
-    private void WakeAfterPromotion()
+    private void WakeOnNewTimeline()
     {
         if (_gaps.IsDue)
         {

@@ -22,37 +22,35 @@ internal sealed class TimelineGapFiller(ServerContext context, ArchiveBacklog ba
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(5);
 
     private readonly WalArchiveCommands _commands = new(context);
-    private (string? SystemIdentifier, Timeline Timeline) _filledTo;
+    private ObservedTimeline? _checked;
     private (Timeline Timeline, TimeSpan Backoff, Instant RetryAt) _failure;
 
-    /// <summary>Whether the server is a primary whose timeline has not been checked yet.</summary>
-    public bool IsDue => PrimaryTimeline is { Value: > 2 } timeline && (SystemIdentifier, timeline) != _filledTo;
+    /// <summary>Whether the server has a timeline or a role that has not been checked yet.</summary>
+    public bool IsDue => Current is { Timeline.Value: > 2 } current && current != _checked;
 
-    /// <summary>A major upgrade changes the identifier, and begins with timeline 1 again.</summary>
-    private string? SystemIdentifier =>
-        (context.Readings.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier;
-
-    private Timeline PrimaryTimeline =>
-        context.Readings.Latest.Sql is SqlReading.Answered { InRecovery: false } sql ? sql.Timeline : Timeline.Unknown;
+    private ObservedTimeline? Current =>
+        context.Readings.Latest is { Sql: SqlReading.Answered sql, Directory: DataDirectory.Initialized directory }
+            ? new(directory.SystemIdentifier, sql.Timeline, IsPrimary: !sql.InRecovery)
+            : null;
 
     /// <summary>Checks the archive if that is due. <see cref="IsDue"/> stays true until a check succeeds.</summary>
     /// <returns>Whether the check has succeeded in this call.</returns>
     public async Task<bool> FillAsync(CancellationToken cancellationToken)
     {
-        var timeline = PrimaryTimeline;
-        var hasFailed = _failure.Timeline == timeline;
-
-        // The primary's own file comes first, so that a placeholder is never the latest timeline in the archive.
-        var awaitsArchiver = backlog.Kept.IsReady(TimelineHistory.GetFileName(timeline));
-        if (!IsDue || awaitsArchiver || (hasFailed && context.Now < _failure.RetryAt))
+        if (!IsDue || Current is not { Timeline: var timeline } current)
         {
             return false;
         }
 
-        if (await StepRunner.TryAsync(() => AddMissingFilesAsync(timeline, cancellationToken)) is not { } problem)
+        var hasFailed = _failure.Timeline == timeline;
+        if (hasFailed && context.Now < _failure.RetryAt)
         {
-            _filledTo = (SystemIdentifier, timeline);
-            return true;
+            return false;
+        }
+
+        if (await StepRunner.TryAsync(() => CheckAsync(current, cancellationToken)) is not { } problem)
+        {
+            return _checked == current;
         }
 
         if (!hasFailed)
@@ -66,21 +64,65 @@ internal sealed class TimelineGapFiller(ServerContext context, ArchiveBacklog ba
         return false;
     }
 
-    /// <summary>Returns whether a file that <c>archive_command</c> has refused is a needless placeholder.</summary>
-    /// <remarks>If the archive cannot be read, the refusal is the only sign that it has a file of that name.</remarks>
-    public async Task<bool> IsSuperfluousAsync(string name, CancellationToken cancellationToken) =>
-        TimelinePlaceholders.IsPlaceholder(backlog.Kept.GetPath(name))
-        && (
-            findRestoreCommand() is not { } command
-            || await IsArchivedAsync(command, WalSegment.ParseTimeline(name), cancellationToken)
-        );
+    /// <summary>Returns whether a file that <c>archive_command</c> has refused can leave the backlog.</summary>
+    public async Task<bool> IsSuperfluousAsync(string name, CancellationToken cancellationToken)
+    {
+        var timeline = WalSegment.ParseTimeline(name);
+        if (findRestoreCommand() is { } command)
+        {
+            return TimelinePlaceholders.IsPlaceholder(backlog.Kept.GetPath(name))
+                && await IsArchivedAsync(command, timeline, cancellationToken);
+        }
+
+        // The refusal is the only sign that the archive has the file. If the cause is an outage instead, the primary
+        // offers the file again after its own history file has been archived.
+        return timeline < Current?.Timeline && backlog.Refresh().TrueForAll(TimelineHistory.IsFileName);
+    }
+
+    /// <returns>An error message; null after a success, and while the server's archiver comes first.</returns>
+    private async Task<string?> CheckAsync(ObservedTimeline current, CancellationToken cancellationToken)
+    {
+        DequeuePlaceholders();
+        if (current.IsPrimary)
+        {
+            // A placeholder must never be the latest timeline in the archive.
+            if (backlog.Kept.IsReady(TimelineHistory.GetFileName(current.Timeline)))
+            {
+                return null;
+            }
+
+            if (await AddMissingFilesAsync(current.Timeline, cancellationToken) is { } problem)
+            {
+                return problem;
+            }
+        }
+
+        _checked = current;
+        return null;
+    }
+
+    /// <summary>
+    /// With <c>archive_mode = always</c>, a standby queues the placeholders that it has streamed. The archive has other
+    /// content under their names, so its refusal would block the server's archiver.
+    /// </summary>
+    private void DequeuePlaceholders()
+    {
+        var queued = backlog
+            .Kept.ListReady()
+            .Where(name => TimelinePlaceholders.IsPlaceholder(Path.Combine(backlog.Kept.WalDirectory, name)))
+            .ToList();
+        if (queued.Count > 0)
+        {
+            backlog.Kept.MarkDone(queued);
+        }
+    }
 
     /// <returns>An error message, or null on success.</returns>
     private async Task<string?> AddMissingFilesAsync(Timeline timeline, CancellationToken cancellationToken)
     {
         var history = TimelineHistory.ReadFile(context.DataDirectory, timeline)?.Lines ?? [];
         var command = findRestoreCommand();
-        var files = ListEarlierFiles(timeline, history, includesAncestors: command is not null).ToList();
+        var files = ListEarlierFiles(timeline, history).ToList();
         if (files.Count == 0 || !await IsArchivingAsync(cancellationToken))
         {
             return null;
@@ -89,7 +131,9 @@ internal sealed class TimelineGapFiller(ServerContext context, ArchiveBacklog ba
         // If the archive has the file, the server's archiver would repeat it forever, and archive nothing else.
         if (command is null && await _commands.ReadArchiveCommandAsync(cancellationToken) is "")
         {
-            return "with archive_library, the agent needs a restore_command to find the missing history files";
+            return files.Exists(file => TimelinePlaceholders.IsPlaceholderText(file.Content))
+                ? "with archive_library, the agent needs a restore_command to find the missing history files"
+                : null;
         }
 
         foreach (var (earlier, content) in files)
@@ -110,8 +154,7 @@ internal sealed class TimelineGapFiller(ServerContext context, ArchiveBacklog ba
     /// <summary>Returns the history files that the last promotions have created or skipped.</summary>
     private IEnumerable<(Timeline Timeline, string Content)> ListEarlierFiles(
         Timeline timeline,
-        IReadOnlyList<HistoryLine> history,
-        bool includesAncestors
+        IReadOnlyList<HistoryLine> history
     )
     {
         var oldest = history.TakeLast(CheckedPromotions).FirstOrDefault()?.ParentTimeline ?? timeline;
@@ -125,7 +168,7 @@ internal sealed class TimelineGapFiller(ServerContext context, ArchiveBacklog ba
                 var lines = local is null ? history : TimelineHistory.Parse(local);
                 yield return (earlier, TimelinePlaceholders.FormatForArchive(earlier, lines));
             }
-            else if (includesAncestors && local is not null)
+            else if (local is not null)
             {
                 yield return (earlier, local);
             }
@@ -166,4 +209,7 @@ internal sealed class TimelineGapFiller(ServerContext context, ArchiveBacklog ba
             ? throw new IOException($"the archive cannot be read ({result.ErrorSummary})")
             : content is not null;
     }
+
+    /// <param name="SystemIdentifier">A major upgrade changes it, and begins with timeline 1 again.</param>
+    private sealed record ObservedTimeline(string SystemIdentifier, Timeline Timeline, bool IsPrimary);
 }

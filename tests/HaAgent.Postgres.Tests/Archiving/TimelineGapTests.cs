@@ -5,7 +5,7 @@ using static HaAgent.Postgres.Tests.Support.TestServer;
 
 namespace HaAgent.Postgres.Tests.Archiving;
 
-/// <summary>Tests the archive of the standby b after its promotion from timeline 1 to timeline 4.</summary>
+/// <summary>Tests the archive of the standby b after its promotion to timeline 4.</summary>
 [Slow]
 public class TimelineGapTests
 {
@@ -29,7 +29,7 @@ public class TimelineGapTests
 
         await b.QueryAsync("INSERT INTO t VALUES ('new')");
         await UnarchivedWalTests.WriteAsync(b);
-        await WaitForPlaceholderAsync(b);
+        await WaitForThirdTimelineAsync(b);
         await backup.QueryAsync($"ALTER SYSTEM SET restore_command = 'cp {GetArchivePath(b, "%f")} %p'");
         await backup.QueryAsync("SELECT pg_reload_conf()::text");
         await Eventually.HoldsAsync(
@@ -63,7 +63,49 @@ public class TimelineGapTests
         await Task.Delay(TimeSpan.FromSeconds(1), Cancellation);
         Assert.False(File.Exists(GetArchivePath(b, "00000003.history")));
         File.Delete(outage);
-        await WaitForPlaceholderAsync(b);
+        await WaitForThirdTimelineAsync(b);
+    }
+
+    [Fact]
+    public async Task StreamedPlaceholderDoesNotBlockStandbysArchiver()
+    {
+        await using var a = await StartPrimaryAsync();
+        await using var b = await StartStandbyAsync(a, RefuseToOverwrite, restoreCommand: null);
+        await using var c = await b.StartReplicaAsync("c", configuration =>
+        {
+            var parameters = configuration["postgresql"]!["parameters"]!;
+            parameters["archive_mode"] = "always";
+            parameters["archive_command"] = "test %f != 00000002.history && touch ../archive/c-%f";
+        });
+
+        await DivergenceSetup.PromoteAsync(b, nextTimeline: new(4));
+
+        await Eventually.HoldsAsync(
+            "c archives the new timeline",
+            WaitTimeout,
+            async () =>
+            {
+                await c.ProbeAsync();
+                await c.QueryAsync("SELECT pg_reload_conf()::text"); // This wakes the archiver.
+                return File.Exists(GetArchivePath(c, "c-00000004.history"));
+            },
+            Cancellation
+        );
+    }
+
+    [Fact]
+    public async Task ArchivesHistoryFileOfLostPrimary_WithoutRestoreCommand()
+    {
+        await using var a = await StartPrimaryAsync();
+        await a.StopAsync();
+        await a.StartAsync(asPrimary: false, follow: null);
+        await DivergenceSetup.PromoteAsync(a, nextTimeline: new(3));
+        await using var b = await StartStandbyAsync(a, RefuseToOverwrite, restoreCommand: null);
+
+        await DivergenceSetup.PromoteAsync(b, nextTimeline: new(4));
+
+        await WaitForThirdTimelineAsync(b);
+        Assert.StartsWith("1\t", File.ReadAllText(GetArchivePath(b, "00000003.history")), StringComparison.Ordinal);
     }
 
     private static async Task<TestServer> StartStandbyAsync(
@@ -86,7 +128,7 @@ public class TimelineGapTests
         });
     }
 
-    private static async Task WaitForPlaceholderAsync(TestServer primary)
+    private static async Task WaitForThirdTimelineAsync(TestServer primary)
     {
         await Eventually.HoldsAsync(
             "the archive has a file for timeline 3",
