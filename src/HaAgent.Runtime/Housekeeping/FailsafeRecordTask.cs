@@ -45,7 +45,9 @@ internal static class FailsafeRecordTask
         NodeIdentity identity
     )
     {
-        var retained = view.IsMemberListComplete() ? null : cluster.Failsafe;
+        // A holder of the lock may yet fail the write gate, and an absent member may be the only eligible one.
+        var hasPassedGate = view.MayBeWritable() || view.IsStandbyLeader();
+        var retained = hasPassedGate && view.IsMemberListComplete() ? null : cluster.Failsafe;
         var current = cluster
             .Members.Where(member => member.ApiUrl is not null)
             .Select(member => KeyValuePair.Create(member.Name.Value, member.ApiUrl!));
