@@ -13,12 +13,19 @@ internal sealed class RestoredDatabases(PrivateServer server, SqlSession session
          WHERE subenabled ORDER BY 1, 2
         """;
 
+    /// <summary>A login to these databases could wait forever. System catalogs have OIDs below 16384.</summary>
+    private const string WithLockedCatalog = """
+        SELECT datname::text FROM pg_locks JOIN pg_database d ON d.oid = database
+         WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock' AND relation < 16384
+        """;
+
     /// <summary>Returns a clause for each database that cannot be used, and each tablespace without files.</summary>
     /// <remarks>Recovery leaves them so if it stops inside DROP DATABASE or DROP TABLESPACE.</remarks>
     public async Task<List<string>> FindDefectsAsync()
     {
+        const string Databases = $"SELECT datname::text FROM pg_database WHERE datallowconn EXCEPT {WithLockedCatalog}";
         var defects = new List<string>();
-        foreach (var database in await session.QueryAsync("SELECT datname::text FROM pg_database WHERE datallowconn"))
+        foreach (var database in await session.QueryAsync(Databases))
         {
             try
             {
@@ -47,6 +54,11 @@ internal sealed class RestoredDatabases(PrivateServer server, SqlSession session
               FROM pg_locks JOIN pg_database d ON d.oid = database OR (database = 0 AND datname = current_database())
              WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock' AND datallowconn GROUP BY 1 ORDER BY 1
             """;
+        if (await session.QueryAsync(WithLockedCatalog) is [var first, ..])
+        {
+            return $"a system catalog in {first[0]}";
+        }
+
         foreach (var row in await session.QueryAsync(Locks))
         {
             try

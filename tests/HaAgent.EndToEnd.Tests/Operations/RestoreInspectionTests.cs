@@ -39,6 +39,24 @@ public partial class RestoreInspectionTests : OperationsTestBase
         Assert.Empty(FindFiles("*-inspection"));
     }
 
+    [Fact]
+    public async Task ReachesTheInspection_WhenACatalogIsLockedAtTheTarget()
+    {
+        var node = await StartAsync(DefaultCluster with { Nodes = 1 }, new());
+        await node.QueryAsync("CREATE TABLE t1 AS SELECT 101");
+        await node.QueryAsync("CREATE DATABASE other");
+        await RunAsync("backup create --force");
+        await using var connection = await node.ConnectAsync();
+        await connection.ChangeDatabaseAsync("other", TestContext.Current.CancellationToken);
+        await using var command = connection.CreateCommand();
+        command.CommandText = "BEGIN; LOCK pg_class; SELECT pg_create_restore_point('one')::text; COMMIT";
+        await command.ExecuteNonQueryAsync(TestContext.Current.CancellationToken);
+
+        await RunAsync("restore --force --inspect --to-name one");
+
+        Assert.Equal(["101"], await DumpRowsAsync());
+    }
+
     private async Task<IEnumerable<string>> DumpRowsAsync()
     {
         var login = PrintedLogin().Match((await Cluster.ReadDcsKeyAsync("haagent/operation"))!.Value).Value;
