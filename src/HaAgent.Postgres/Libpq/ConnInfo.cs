@@ -33,6 +33,7 @@ internal static partial class ConnInfo
         "gssencmode",
         "channel_binding",
         "target_session_attrs",
+        "connect_timeout",
         "sslnegotiation",
         "keepalives_idle",
         "keepalives_interval",

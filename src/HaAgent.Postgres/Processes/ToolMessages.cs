@@ -40,10 +40,10 @@ internal static partial class ToolMessages
         error.Contains("No space left on device", StringComparison.OrdinalIgnoreCase)
         || error.Contains("Disk quota exceeded", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Returns whether the dynamic linker could not load the program, so that it has never run.</summary>
+    /// <summary>Returns whether the dynamic linker or the shell of a wrapper could not load the program.</summary>
     public static bool HasFailedToLoad(ProcessResult result) =>
-        result.ExitCode == 127
-        && result.Error.Contains("error while loading shared libraries", StringComparison.Ordinal)
+        result.ExitCode is 126 or 127
+        && result.Error.Contains("pg_rewind", StringComparison.Ordinal)
         && !result.Error.Contains("connected to server", StringComparison.Ordinal);
 
     /// <summary>
@@ -70,11 +70,12 @@ internal static partial class ToolMessages
 
     /// <summary>
     /// Returns whether pg_rewind could not connect, for example because the leader had no free connection at that
-    /// moment. The second text is that of libpq 13.
+    /// moment. The last two texts are those of libpq 13.
     /// </summary>
     public static bool HasFailedToConnect(ProcessResult result) =>
         result.Error.Contains("error: connection to server ", StringComparison.Ordinal)
-        || result.Error.Contains("could not connect to server", StringComparison.Ordinal);
+        || result.Error.Contains("could not connect to server", StringComparison.Ordinal)
+        || result.Error.Contains("timeout expired", StringComparison.Ordinal);
 
     /// <summary>
     /// Returns the WAL segment that pg_rewind could not find, or null if it failed for another reason.

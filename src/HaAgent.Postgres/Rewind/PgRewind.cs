@@ -29,6 +29,9 @@ internal sealed class PgRewind(
     Func<DivergenceFacts, CancellationToken, Task<StepResult>> saveDivergedWal
 )
 {
+    /// <summary>Less than the time after which a rewind from a former leader is canceled.</summary>
+    private const int ConnectTimeoutSeconds = 8;
+
     private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(5);
 
@@ -321,6 +324,9 @@ internal sealed class PgRewind(
                 context.Binary.LastVersion
             );
         connectionOptions["options"] = preparation.StartupOptions;
+
+        // The tool's own error proves that it has changed nothing. If it were killed, it would have printed nothing.
+        connectionOptions["connect_timeout"] = $"{ConnectTimeoutSeconds}";
         ConnInfo.RequirePrimary(connectionOptions, context.Binary.LastVersion);
         var (connection, environment) = ConnInfo.PrepareForTool(connectionOptions, context.Options.PassFile);
         environment["PGCLIENTENCODING"] = "SQL_ASCII"; // File names must arrive without conversion.

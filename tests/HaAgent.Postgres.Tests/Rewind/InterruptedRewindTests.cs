@@ -60,6 +60,7 @@ public class InterruptedRewindTests
     [Theory]
     [InlineData("error: could not find previous WAL record", 1, RewindOutcome.Failed)]
     [InlineData("error while loading shared libraries: libpq.so.5", 127, RewindOutcome.Unavailable)]
+    [InlineData("Permission denied", 126, RewindOutcome.Unavailable)]
     public async Task KeepsDirectoryUsable_WhenToolFailedBeforeCopying(string error, int code, RewindOutcome outcome)
     {
         await using var a = await TestServer.StartPrimaryAsync();
@@ -89,6 +90,26 @@ public class InterruptedRewindTests
 
         Assert.Equal(first, (await c.Server.RewindAsync(a.Upstream, TestServer.Cancellation)).Outcome);
         Assert.Equal(second, (await b.Server.RewindAsync(a.Upstream, TestServer.Cancellation)).Outcome);
+    }
+
+    [Fact]
+    [Slow]
+    public async Task KeepsDirectoryUsable_WhenSourceFreezesBeforeTheLogin()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await using var b = await a.StartReplicaAsync("b");
+        await b.StopAsync();
+        var source = Assert.IsType<ServerProcess.Running>(a.Server.Latest.Process).Pid;
+        var tool = Path.Join(PostgresInstallation.BinDirectory, "pg_rewind");
+        await using var c = await OpenWithFakeRewindAsync(
+            b,
+            $"kill -STOP {source}; trap 'kill -CONT {source}' EXIT; {tool} \"$@\""
+        );
+
+        Assert.Equal(
+            RewindOutcome.NotStarted,
+            (await c.Server.RewindAsync(a.Upstream, TestServer.Cancellation)).Outcome
+        );
     }
 
     [Fact]
