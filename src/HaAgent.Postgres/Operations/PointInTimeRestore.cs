@@ -511,7 +511,8 @@ internal sealed class PointInTimeRestore : ICutoverData
         string DescribeAccess(PrivateServer server)
         {
             string[] psql = ["psql", "-h", server.SocketDirectory, "-p", $"{PrivateServer.Port}", "-U", user, Database];
-            return $" To read it on {_context.Options.Name}, as {Environment.UserName}: {string.Join(' ', psql.Select(ShellArguments.Quote))}";
+            var command = string.Join(' ', psql.Select(ShellArguments.Quote));
+            return $" To read it on {_context.Options.Name}, as {Environment.UserName}: {command}";
         }
     }
 
