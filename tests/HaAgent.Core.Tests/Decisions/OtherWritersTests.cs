@@ -17,6 +17,7 @@ namespace HaAgent.Core.Tests.Decisions;
 public class OtherWritersTests
 {
     private static readonly NodeName A = new("a");
+    private static readonly Instant LongAgo = Given.Now - TimeSpan.FromSeconds(20);
 
     public static TheoryData<string> Evidence => [.. Enum.GetNames<WriterEvidence>()];
 
@@ -73,6 +74,13 @@ public class OtherWritersTests
 
         Assert.All(views, view => Assert.IsType<Decision.Wait>(Decider.Decide(view).Decision));
     }
+
+    [Fact]
+    public void PollsAgainInSwitchover_WhenResponseAsPrimaryHasAged() =>
+        Create(ServerWasPrimary)
+            .WithLeaderLost(LockEndCause.Released)
+            .WithFailoverRequest("a", "b")
+            .AssertDecision<Decision.PollPeers>(ReasonId.PollingPeers);
 
     [Fact]
     public void PollsPrimaryFromStatusKey_WhenAgentHasNeverSeenALeader()
@@ -168,6 +176,8 @@ public class OtherWritersTests
             MemberKeyShowsPrimary => WithMemberKey(PostgresState.Running),
             BeingFenced => WithMemberKey(PostgresState.Stopping),
             DcsRolledBack => Examples.WriteGateExamples.WithDcsRollback(Candidate()),
+            ServerWasPrimary => Candidate()
+                .WithState(s => s.Apply(new PeerServerPolled(A, LongAgo, RemoteServerState.Primary))),
             WalArrives => Candidate()
                 .WithState(s => s.With(new() { LastWalChange = new(Given.DefaultLsn, Given.Now) })),
             NotPolled => WithExpiredLeader(),

@@ -193,7 +193,7 @@ internal static class ElectionRules
         OtherWriters.FindObstacle(view, GetWriterCheck(view)) switch
         {
             null => null,
-            { Evidence: WriterEvidence.NotPolled, Until: null } => Candidates.PollOthers(view),
+            { NeedsPoll: true, Until: null } => Candidates.PollOthers(view),
             var other => new Wait(
                 other.ToReason(view.At),
                 Instant.Min(other.Until ?? Instant.Never, GetRecheckTime(view))

@@ -47,19 +47,10 @@ internal static class OtherWriters
 
     /// <summary>Returns the strongest evidence that prevents an action, or null if there is none.</summary>
     /// <param name="leader">The member that a takeover deposes, or that a repair copies.</param>
-    public static WriterAssessment? FindObstacle(NodeView view, WriterCheck check, NodeName? leader = null)
-    {
-        // A switchover relies on the old leader's shutdown, which a response as primary has disproved.
-        var hasFoundPrimary = view.State.Peers.Servers.Values.Any(server => server.State == RemoteServerState.Primary);
-        if (check == WriterCheck.Switchover && hasFoundPrimary)
-        {
-            check = WriterCheck.Election;
-        }
-
-        return Assess(view)
+    public static WriterAssessment? FindObstacle(NodeView view, WriterCheck check, NodeName? leader = null) =>
+        Assess(view)
             .Where(found => !found.CannotWrite && !Overrides(check, found.Evidence, found.Member == leader))
             .MinBy(found => found.Evidence);
-    }
 
     /// <summary>Assesses every other member that this node knows of, in the order of their names.</summary>
     public static IEnumerable<WriterAssessment> Assess(NodeView view)
@@ -193,6 +184,7 @@ internal static class OtherWriters
             RemoteServerState.Standby => InRecovery,
             _ when !isStopped && server != RemoteServerState.Stopped && IsReportedByReplica(view) =>
                 ServerReportsPrimary,
+            null when address.ConnUrl is not null && WasPrimaryAtLastQuery(view, name) => ServerWasPrimary,
             _ when !isStopped && IsReceivingWal(view) => WalArrives,
             null when address.ConnUrl is not null && MustAwaitQuery(view, name, isAgentDown) => NotPolled,
             _ when isStopped => Stopped,
@@ -241,14 +233,11 @@ internal static class OtherWriters
 
     /// <summary>A lost host never responds, so only a host that is known to be up gets the whole timeout.</summary>
     private static bool MustAwaitQuery(NodeView view, NodeName name, bool isAgentDown) =>
-        isAgentDown || WasPrimaryAtLastPoll(view, name) || !Candidates.HasFormerLeaderTimedOut(view);
+        isAgentDown || HasOutdatedPrimaryResponse(view, name) || !Candidates.HasFormerLeaderTimedOut(view);
 
     /// <summary>Only a new poll, and not the age of a response, shows that a primary has stopped.</summary>
-    private static bool WasPrimaryAtLastPoll(NodeView view, NodeName name)
-    {
-        var server = view.State.Peers.Servers.GetValueOrDefault(name)?.State;
-        return HasOutdatedPrimaryResponse(view, name) || (view.IsLeaderless() && server == RemoteServerState.Primary);
-    }
+    private static bool WasPrimaryAtLastQuery(NodeView view, NodeName name) =>
+        view.IsLeaderless() && view.State.Peers.Servers.GetValueOrDefault(name)?.State == RemoteServerState.Primary;
 
     /// <summary>Returns whether a member knows that it has no lock, and has stopped its server.</summary>
     /// <remarks>

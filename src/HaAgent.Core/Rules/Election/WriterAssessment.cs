@@ -17,6 +17,7 @@ internal enum WriterEvidence
     // The member may write.
     BeingFenced,
     DcsRolledBack,
+    ServerWasPrimary,
     WalArrives,
     NotPolled,
     ThisReplicaConnected,
@@ -60,6 +61,9 @@ internal sealed record WriterAssessment(NodeName Member, WriterEvidence Evidence
 
     public bool CannotWrite => Evidence >= WriterEvidence.InRecovery;
 
+    /// <summary>Whether the next poll of the member will replace this evidence.</summary>
+    public bool NeedsPoll => Evidence is WriterEvidence.NotPolled or WriterEvidence.ServerWasPrimary;
+
     /// <summary>Whether the server runs although nothing is known to fence it.</summary>
     public bool IsUnfenced =>
         Evidence
@@ -75,7 +79,7 @@ internal sealed record WriterAssessment(NodeName Member, WriterEvidence Evidence
             WriterEvidence.AgentReportsPrimary => ReasonId.PrimaryStillAlive,
             WriterEvidence.MemberKeyShowsPrimary or WriterEvidence.BeingFenced => ReasonId.PeerIsPrimary,
             WriterEvidence.DcsRolledBack => ReasonId.WaitingForReclaim,
-            WriterEvidence.NotPolled => ReasonId.WaitingForPeers,
+            _ when NeedsPoll => ReasonId.WaitingForPeers,
             WriterEvidence.LeaseEndedEarly => ReasonId.LeaseExpiredEarly,
             _ => IsUnfenced ? ReasonId.StillReceivingWal : ReasonId.PrimaryMayBeRunning,
         };

@@ -108,7 +108,7 @@ internal static class WriteGate
     private static Decision? CheckOtherWriters(NodeView view)
     {
         var other = OtherWriters.FindObstacle(view, GetWriterCheck(view), leader: view.Cluster?.Sync.Leader);
-        return other is { Evidence: WriterEvidence.NotPolled }
+        return other is { NeedsPoll: true }
             ? Candidates.PollOthers(view)
             : ReleaseLockIfIneligible(view, other?.ToReason(view.At));
     }
