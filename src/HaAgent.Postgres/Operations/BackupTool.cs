@@ -162,7 +162,7 @@ public sealed partial class BackupTool : IBackups
             var help = await QueryAsync(["help", "info", "repo-host"], cancellationToken);
             var backsUpRemotely =
                 Version.TryParse(VersionNumber().Match(help).Value, out var version) && version >= RemoteBackupVersion;
-            return !backsUpRemotely && FirstRepositoryValue().IsMatch(help);
+            return !backsUpRemotely && GetCurrentValue(help) != "";
         }
         catch (StepFailedException)
         {
@@ -201,7 +201,8 @@ public sealed partial class BackupTool : IBackups
             backup.Stored is null ? backup.FinishedAt >= generation.CreatedAt : backup.Timeline >= generation.Timeline;
     }
 
-    /// <summary>After a timeline switch, pgBackRest compares checksums instead of modification times.</summary>
+    /// <summary>Returns whether pgBackRest verifies the backups on which an incremental one would be based.</summary>
+    /// <remarks>After a timeline switch, pgBackRest compares checksums instead of modification times.</remarks>
     public async Task<bool> CanExtendLastBackupAsync(CancellationToken cancellationToken)
     {
         if (
@@ -259,7 +260,7 @@ public sealed partial class BackupTool : IBackups
             warning = $"no backup was expired, because {newest.Problem}";
         }
 
-        var expiresLater = mayExpire && await MayExpireOnlyFullBackupAsync(before, type, cancellationToken);
+        var expiresLater = mayExpire && type == BackupType.Full && await RetainsOneBackupAsync(cancellationToken);
         await RunBackupAsync(type, mayExpire && !expiresLater, isFirst: before is [], cancellationToken);
         var after = await ListAsync(cancellationToken);
         var created = after.ExceptBy(before.Select(Identify), Identify).LastOrDefault()
@@ -285,23 +286,22 @@ public sealed partial class BackupTool : IBackups
         static (string, DateTimeOffset) Identify(BackupInfo backup) => (backup.Label, backup.FinishedAt);
     }
 
-    /// <summary>With a retention of one, pgBackRest would delete that backup before the new one is judged.</summary>
-    private async Task<bool> MayExpireOnlyFullBackupAsync(
-        BackupInfo[] backups,
-        BackupType type,
-        CancellationToken cancellationToken
-    )
+    /// <summary>Returns whether pgBackRest would delete all other backups before a new full one is judged.</summary>
+    private async Task<bool> RetainsOneBackupAsync(CancellationToken cancellationToken)
     {
-        var repository = backups.Min(backup => backup.Stored?.Parent.Repository);
-        var count = backups.Count(backup => backup.Stored?.Parent.Repository == repository && backup.Type == "full");
-        if (CreateCommand is not null || type != BackupType.Full || count != 1)
+        if (CreateCommand is not null)
         {
             return false;
         }
 
-        var help = await ReadAsync(["help", "backup", "expire-auto"], cancellationToken);
-        return !help.Contains("current: false", StringComparison.Ordinal);
+        // A retention that is set for the backup command alone could not be applied later.
+        var retention = await ReadAsync(["help", "expire", "repo-retention-full"], cancellationToken);
+        var isAutomatic = await ReadAsync(["help", "backup", "expire-auto"], cancellationToken);
+        return GetCurrentValue(retention) == "1" && GetCurrentValue(isAutomatic) != "false";
     }
+
+    /// <summary>Returns the value in pgBackRest's help for an option; empty if the option is not set.</summary>
+    private static string GetCurrentValue(string help) => FirstRepositoryValue().Match(help).Groups["value"].Value;
 
     /// <summary>Applies the retention of a backup's repository. Returns a warning if that fails.</summary>
     private async Task<string?> ExpireAsync(BackupInfo backup, CancellationToken cancellationToken)
@@ -322,7 +322,8 @@ public sealed partial class BackupTool : IBackups
         }
     }
 
-    /// <summary>Creating a stanza again would fail while an asynchronous archiver holds its lock.</summary>
+    /// <summary>Returns whether the stanza exists, and has no backup.</summary>
+    /// <remarks>Creating it again would fail while an asynchronous archiver holds its lock.</remarks>
     private async Task<bool> HasEmptyStanzaAsync(CancellationToken cancellationToken) =>
         JsonInput
             .Parse(await QueryAsync(["info"], cancellationToken))
@@ -595,7 +596,7 @@ public sealed partial class BackupTool : IBackups
     private static partial Regex VersionNumber();
 
     /// <summary>Matches an option's value for the default repository. Newer versions list every repository.</summary>
-    [GeneratedRegex(@"\ncurrent:( \S|\s+repo1:)", RegexOptions.ExplicitCapture)]
+    [GeneratedRegex(@"\ncurrent:( |\s+repo1: *)(?<value>\S+)", RegexOptions.ExplicitCapture)]
     private static partial Regex FirstRepositoryValue();
 
     /// <summary>Keeps the options that are valid for every command of pgBackRest.</summary>

@@ -140,14 +140,15 @@ public class DamagedRepositoryTests
     }
 
     [Theory]
-    [InlineData("y", 1)]
-    [InlineData("n", 2)]
+    [InlineData("y", 2)]
+    [InlineData("n", 3)]
     public async Task ExpiresTheOnlyBackup_OnlyForAUsableOne(string expireAuto, int intactBackups)
     {
         await using var sample = await SampleRepository.StartAsync($"repo1-retention-full=1\nexpire-auto={expireAuto}");
         await sample.Primary.QueryAsync("CREATE TABLE decayed AS SELECT generate_series(1, 1000)");
         await sample.BackUpAsync(BackupType.Full);
         await sample.Tool.CreateAsync(BackupType.Full, mayExpire: true, Cancellation);
+        await sample.Tool.CreateAsync(BackupType.Full, mayExpire: false, Cancellation);
         var table = await sample.Primary.QueryAsync("SELECT pg_relation_filepath('decayed')");
         SampleRepository.Corrupt(Path.Join(sample.Primary.Options.DataDirectory, table), offset: 8000);
 
