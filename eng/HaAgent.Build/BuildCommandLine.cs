@@ -301,7 +301,7 @@ internal static class BuildCommandLine
             Description = "haagent.unwritable_timeout in seconds.",
             DefaultValueFactory = _ => 30,
         };
-        var command = CreateVerb("overload", "False failovers of an overloaded primary. Needs root.");
+        var command = CreateVerb("overload", "False failovers and standby changes under overload. Needs root.");
         command.Add(minutes);
         command.Add(timeout);
         return command.WithAction(result =>

@@ -2,9 +2,9 @@ using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Election;
+using HaAgent.Core.Rules.Sync;
 using HaAgent.Core.State.Requests;
 using HaAgent.Core.State.Server;
-using HaAgent.Core.State.Sync;
 using HaAgent.Model.Events;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
@@ -127,12 +127,10 @@ internal sealed class EventDetector
     /// <remarks>The leader replaces that standby too quickly for <see cref="ProblemReporter"/> to record it.</remarks>
     private void ReportStalledSyncStandbys(NodeView view)
     {
-        var stalled = view.State.Replication.ParsedNames.Names.Where(view.State.WalSenders.HasStalled).ToList();
+        var stalled = StalledStandbys.GetNames(view).ToList();
         foreach (var name in stalled.Except(_stalledSyncStandbys))
         {
-            var seconds = WalSenderProgress.StallTimeout.TotalSeconds;
-            var message =
-                $"the synchronous standby {name} has confirmed no WAL for {seconds} s, which can block commits";
+            var message = $"the synchronous standby {name} has stopped confirming WAL, which can block commits";
             _writer.Write(view, EventKinds.Problem, message, EventInitiator.Agent, isWarning: true);
         }
 

@@ -317,6 +317,9 @@ public abstract record SqlReading
         /// <remarks>See <c>SyncRepUpdateSyncStandbysDefined</c> in PostgreSQL's <c>syncrep.c</c>.</remarks>
         public bool IsCheckpointerIdle { get; init; }
 
+        /// <summary>Whether any session is waiting for a synchronous standby.</summary>
+        public bool HasWaitingCommits { get; init; }
+
         /// <summary>
         /// The PID of the checkpointer, which changes whenever the server recovers from a crash. Null unless the server
         /// is a primary with <see cref="SynchronousStandbyNames"/>.

@@ -92,6 +92,7 @@ internal sealed class ReadingCache
                 ReplayedAt = null,
                 NextRecord = null,
                 IsWaitingToRetry = false,
+                HasWaitingCommits = false,
                 WalSenders = [],
                 Slots = [],
                 SynchronizedStandbySlots = [],

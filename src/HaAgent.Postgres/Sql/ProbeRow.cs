@@ -54,6 +54,7 @@ internal static class ProbeRow
             ],
             SynchronousStandbyNames = (string)row[ProbeColumn.SynchronousStandbyNames]!,
             IsCheckpointerIdle = row[ProbeColumn.IsCheckpointerIdle] is true,
+            HasWaitingCommits = row[ProbeColumn.HasWaitingCommits] is true,
             CheckpointerPid = (int?)row[ProbeColumn.CheckpointerPid],
             WalSenders = ReadWalSenders(row, ProbeColumn.WalSendersJson),
             Slots = ReadSlots(row, ProbeColumn.SlotsJson),
@@ -205,5 +206,6 @@ internal static class ProbeRow
         public const int HasLocalCommitOverride = 24;
         public const int SynchronizedStandbySlots = 25;
         public const int HasChecksumsOrWalLogHints = 26;
+        public const int HasWaitingCommits = 27;
     }
 }

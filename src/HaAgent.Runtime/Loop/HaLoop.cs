@@ -6,6 +6,8 @@ using HaAgent.Core.Rules.Sync;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Context;
 using HaAgent.Runtime.EarlyTakeover;
@@ -47,6 +49,9 @@ public sealed class HaLoop : IDisposable
     /// </summary>
     private static readonly TimeSpan UpstreamChangeProbeInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>The interval of the queries while commits wait for a standby that does not advance.</summary>
+    private static readonly TimeSpan StallProbeInterval = TimeSpan.FromMilliseconds(100);
+
     /// <summary>The timeout of the first probe at startup.</summary>
     private static readonly TimeSpan FirstProbeTimeout = TimeSpan.FromSeconds(3);
 
@@ -65,6 +70,7 @@ public sealed class HaLoop : IDisposable
     private readonly TimingMarginMonitor _margins;
     private readonly ILogger _logger;
     private Instant _nextTick;
+    private Instant _standbysQueriedAt;
     private Instant? _plannedWakeUp;
     private LeaseGuardCommand? _lastGuardCommand;
     private bool _shutdownRequested;
@@ -345,7 +351,7 @@ public sealed class HaLoop : IDisposable
                 return;
             }
 
-            next = Instant.Min(next, Now + delay);
+            next = Instant.Min(next, _standbysQueriedAt + delay);
         }
 
         // This cycle has already handled everything that was due. Do not spin on a deadline that has passed.
@@ -373,14 +379,21 @@ public sealed class HaLoop : IDisposable
     {
         if (_cycle.LastView is not { } view || view.Sql() is not { } before || !IsAtRest())
         {
+            _standbysQueriedAt = Now;
             _dependencies.Postgres.RequestProbe();
-            return false;
+            return await WatchWaitingCommitsAsync(Instant.Min(Now + interval, until));
         }
 
         do
         {
+            _standbysQueriedAt = Now;
             _dependencies.Postgres.RequestQuery();
             var wakeAt = Now + interval;
+            if (await WatchWaitingCommitsAsync(Instant.Min(wakeAt, until)))
+            {
+                return true;
+            }
+
             if (wakeAt >= until)
             {
                 return false;
@@ -403,6 +416,54 @@ public sealed class HaLoop : IDisposable
 
         bool IsAtRest() =>
             _faults.Evaluate("the standbys", () => SyncPolicy.IsAtRest(view with { State = _node.State }), false);
+    }
+
+    /// <summary>
+    /// Checks the result of the query that was just requested. While commits wait for a standby that has not advanced
+    /// since that result, repeats the query without a cycle, but does not sleep beyond <paramref name="until"/>.
+    /// </summary>
+    /// <returns>True if a cycle is due now.</returns>
+    private async Task<bool> WatchWaitingCommitsAsync(Instant until)
+    {
+        Instant? firstResultAt = null;
+        while (_cycle.LastView?.Settings.Sync.Mode == SyncMode.On && Now + StallProbeInterval < until)
+        {
+            _plannedWakeUp = Now + StallProbeInterval;
+            if (await _wake.SleepAsync(_dependencies.AlarmClock, _plannedWakeUp.Value) || Now >= until)
+            {
+                return true;
+            }
+
+            var sql = _dependencies.Postgres.Latest.Sql as SqlReading.Answered;
+            if (sql?.QueriedAt < _standbysQueriedAt)
+            {
+                _dependencies.Postgres.RequestQuery();
+                continue;
+            }
+
+            if (sql is not { HasWaitingCommits: true })
+            {
+                return false;
+            }
+
+            var view = _cycle.BuildView();
+            _node.Apply(new StandbysObserved(view));
+            view = view with { State = _node.State };
+            if (_faults.Evaluate("the standbys", () => SyncPolicy.GetNextChange(view) is not null, false))
+            {
+                return true;
+            }
+
+            firstResultAt ??= sql.QueriedAt;
+            if (!StalledStandbys.IsStallSuspected(view, firstResultAt.Value))
+            {
+                return false;
+            }
+
+            _dependencies.Postgres.RequestQuery();
+        }
+
+        return false;
     }
 
     /// <summary>

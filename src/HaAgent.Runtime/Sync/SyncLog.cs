@@ -61,7 +61,7 @@ internal static partial class SyncLog
     [LoggerMessage(
         EventId = 2078,
         Level = LogLevel.Warning,
-        Message = "The synchronous standby {Standby} is connected but has confirmed no WAL for 10 s. "
+        Message = "The synchronous standby {Standby} is connected but has stopped confirming WAL. "
             + "Commits are blocked until it responds or another standby replaces it"
     )]
     public static partial void StandbyStalled(ILogger logger, string standby);

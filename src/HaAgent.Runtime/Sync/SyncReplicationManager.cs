@@ -26,6 +26,9 @@ internal sealed class SyncReplicationManager(IDcs dcs, IServerReplication postgr
 
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
 
+    /// <summary>The timeout of the first attempt to remove a stalled standby, and its growth with each retry.</summary>
+    private static readonly TimeSpan UrgentTimeout = TimeSpan.FromMilliseconds(250);
+
     private const string Activity = "a change of the synchronous standbys";
 
     private readonly SyncWarnings _warnings = new(loop.Logger);
@@ -111,11 +114,12 @@ internal sealed class SyncReplicationManager(IDcs dcs, IServerReplication postgr
                 isSyncKeyWritten = await WriteAsync(
                     view,
                     SyncRecord.Write(view.Self, sync.Quorum, sync.Standbys),
-                    sync.ExpectedVersion
+                    sync.ExpectedVersion,
+                    isUrgent: RemovesStalledStandby(view, sync)
                 );
                 break;
             case SyncPolicy.SyncChange.ClearSyncKey clear:
-                isSyncKeyWritten = await WriteAsync(view, value: null, clear.ExpectedVersion);
+                isSyncKeyWritten = await WriteAsync(view, value: null, clear.ExpectedVersion, isUrgent: false);
                 break;
             case SyncPolicy.SyncChange.SetStandbyNames names:
                 var result = await postgres.SetSyncStandbyNamesAsync(names.Value, CancellationToken.None);
@@ -141,6 +145,9 @@ internal sealed class SyncReplicationManager(IDcs dcs, IServerReplication postgr
         return isSyncKeyWritten;
     }
 
+    private static bool RemovesStalledStandby(NodeView view, SyncPolicy.SyncChange.WriteSyncKey change) =>
+        StalledStandbys.GetNames(view).Except(change.Standbys, StringComparer.OrdinalIgnoreCase).Any();
+
     private void LogSyncKeyChange(NodeView view, SyncPolicy.SyncChange change)
     {
         if (change is not SyncPolicy.SyncChange.WriteSyncKey sync)
@@ -162,21 +169,28 @@ internal sealed class SyncReplicationManager(IDcs dcs, IServerReplication postgr
     }
 
     /// <summary>Writes <c>/sync</c>, or deletes it if <paramref name="value"/> is null.</summary>
+    /// <param name="isUrgent">
+    /// Whether commits wait for this write. The standby's host may also have run a DCS server, so the attempts are short.
+    /// </param>
     /// <returns>Whether the DCS confirmed the write.</returns>
     /// <remarks>
     /// A request with an unknown outcome may still reach the DCS, so no further step can be planned. The same request
     /// is therefore repeated until it has a definite outcome, after which any delayed duplicate fails its version
     /// check. The retries also stop if this node loses the leader lock, because the DCS then rejects the write.
     /// </remarks>
-    private async Task<bool> WriteAsync(NodeView view, string? value, DcsVersion expected)
+    private async Task<bool> WriteAsync(NodeView view, string? value, DcsVersion expected, bool isUrgent)
     {
         var mayStillArrive = false;
+        var timeout = isUrgent ? UrgentTimeout : view.Settings.RetryTimeout;
+        if (isUrgent)
+        {
+            await loop.Faults.RunAsync(Activity, () => FindWorkingDcsServerAsync(view));
+        }
+
         do
         {
-            var notAfter = Instant.Min(
-                Instant.Now(loop.Clock) + view.Settings.RetryTimeout,
-                loop.Node.State.Leadership.Authority.FenceAt
-            );
+            var startedAt = Instant.Now(loop.Clock);
+            var notAfter = Instant.Min(startedAt + timeout, loop.Node.State.Leadership.Authority.FenceAt);
 
             // Treat an exception as an unknown outcome, because the request may have been sent.
             var outcome = await loop.Faults.EvaluateAsync(
@@ -192,11 +206,28 @@ internal sealed class SyncReplicationManager(IDcs dcs, IServerReplication postgr
             }
 
             // Back off after a denied write too, because the next step would repeat it at once.
-            await Task.Delay(RetryDelay, loop.Clock);
+            var hasTimedOut = Instant.Now(loop.Clock) >= startedAt + UrgentTimeout;
+            await Task.Delay(isUrgent && hasTimedOut ? TimeSpan.Zero : RetryDelay, loop.Clock);
+            timeout += timeout < view.Settings.RetryTimeout ? UrgentTimeout : TimeSpan.Zero;
             mayStillArrive |= outcome == WriteOutcome.Unknown;
         } while (mayStillArrive);
 
         return false;
+    }
+
+    /// <summary>
+    /// Waits until any DCS server answers a read, if the backend can try all of them at once. etcd does not respond to
+    /// a write that it has forwarded to a lost leader.
+    /// </summary>
+    private async Task FindWorkingDcsServerAsync(NodeView view)
+    {
+        if (dcs.EarlyTakeover is { } servers)
+        {
+            await servers.RefreshAsync(
+                Instant.Now(loop.Clock) + (view.Settings.RetryTimeout / 4),
+                CancellationToken.None
+            );
+        }
     }
 
     /// <summary>

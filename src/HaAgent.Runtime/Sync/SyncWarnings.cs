@@ -42,7 +42,7 @@ internal sealed class SyncWarnings(ILogger logger)
         }
 
         LogIfChanged(ref _distrusted, view.State.Replication.Distrusted.Problem, SyncLog.StandbyNameAmbiguous);
-        LogIfChanged(ref _stalled, SyncPolicy.FindStalledStandby(view), SyncLog.StandbyStalled);
+        LogIfChanged(ref _stalled, StalledStandbys.GetNames(view).FirstOrDefault(), SyncLog.StandbyStalled);
         // If the DCS or PostgreSQL could not be read, leave these two warnings unchanged.
         if (view.Cluster is { } cluster && view.Sql() is { } sql)
         {

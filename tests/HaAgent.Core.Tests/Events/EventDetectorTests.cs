@@ -114,7 +114,11 @@ public sealed class EventDetectorTests : IEventSink, IDisposable
         }
 
         var problem = Assert.Single(_events, entry => entry.Kind == EventKinds.Problem);
-        Assert.StartsWith("the synchronous standby c has confirmed no WAL", problem.Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "the synchronous standby c has stopped confirming WAL",
+            problem.Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]

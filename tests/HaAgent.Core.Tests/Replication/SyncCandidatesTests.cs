@@ -105,7 +105,10 @@ public class SyncCandidatesTests
         var settings = OneStandby with { Mode = mode, NodeCount = count };
         Assert.Equal(
             expected,
-            string.Join(',', SyncCandidates.SelectStandbys(sql, view.Cluster!, settings, view.Self, _ => false))
+            string.Join(
+                ',',
+                SyncCandidates.SelectStandbys(sql, view.Cluster!, settings, view.Self, _ => StandbyRank.Healthy)
+            )
         );
     }
 
@@ -135,7 +138,7 @@ public class SyncCandidatesTests
                 view.Cluster!,
                 settings,
                 view.Self,
-                _ => false
+                _ => StandbyRank.Healthy
             )
         );
     }

@@ -63,6 +63,7 @@ internal sealed class SynchronousNode
         var sql = _view.Sql()! with
         {
             QueriedAt = at,
+            HasWaitingCommits = HasWaitingCommits,
             SynchronousStandbyNames = names,
             IsCheckpointerIdle = isCheckpointerIdle && names.Length > 0,
             WalSenders = [.. standbys.Select(standby => Sender(standby.Name, standby.Behind, names))],
@@ -121,6 +122,9 @@ internal sealed class SynchronousNode
         return this;
     }
 
+    /// <summary>Whether the next probes find commits that wait for a standby.</summary>
+    public bool HasWaitingCommits { get; set; }
+
     public Instant Now => _view.At;
 
     public DcsVersion SyncVersion => _view.Cluster!.Sync.Version;
@@ -129,6 +133,10 @@ internal sealed class SynchronousNode
     {
         var position = new Lsn(Given.DefaultLsn.Value - behind);
         var state = names.Contains(name, StringComparison.Ordinal) ? WalSenderSyncState.Sync : WalSenderSyncState.Async;
-        return new(1, "replicator", name, null, WalSenderState.Streaming, state, 0, position) { Replayed = position };
+        return new(Pid: name[0], "replicator", name, null, WalSenderState.Streaming, state, 0, position)
+        {
+            Written = position,
+            Replayed = position,
+        };
     }
 }

@@ -74,7 +74,14 @@ public class SiteTests
         Assert.Equal(
             expected,
             string.Concat(
-                SyncCandidates.SelectStandbys(sql, view.Cluster!, settings, view.Self, _ => false, site: "east")
+                SyncCandidates.SelectStandbys(
+                    sql,
+                    view.Cluster!,
+                    settings,
+                    view.Self,
+                    _ => StandbyRank.Healthy,
+                    site: "east"
+                )
             )
         );
     }

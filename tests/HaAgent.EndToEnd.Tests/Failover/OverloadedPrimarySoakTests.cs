@@ -22,8 +22,14 @@ public class OverloadedPrimarySoakTests : ClusterTestBase
     private const int SlowDiskBytesPerSecond = 2 << 20;
     private const string ThrottleFile = "/sys/fs/cgroup/blkio/blkio.throttle.write_bps_device";
 
+    /// <summary>The backoff allows three quick replacements of each of the two standbys.</summary>
+    private const int MaxStandbyChanges = 6;
+
     private const string Update =
         "UPDATE load SET pad = md5(random()::text) WHERE id = (SELECT (random() * 100000)::int)";
+
+    private const string BulkLoad =
+        "DROP TABLE IF EXISTS bulk; CREATE TABLE bulk AS SELECT ''::char(100) FROM generate_series(1, 100000)";
 
     private long _commits;
     private long _refusedConnections;
@@ -32,14 +38,7 @@ public class OverloadedPrimarySoakTests : ClusterTestBase
     [Fact(Explicit = true)]
     public async Task KeepsLock_WhenPrimaryIsOverloaded()
     {
-        Assert.SkipUnless(
-            LoopVolume.UnavailableReason is null && File.Exists(ThrottleFile),
-            "This test needs root, loop devices and the blkio controller of cgroup v1."
-        );
-        var arguments = (Environment.GetEnvironmentVariable("HAAGENT_OVERLOAD") ?? "20,30")
-            .Split(',')
-            .Select(text => int.Parse(text, CultureInfo.InvariantCulture))
-            .ToArray();
+        var arguments = ReadArgumentsOrSkip();
         await PrepareAsync(
             new ClusterOptions
             {
@@ -48,22 +47,12 @@ public class OverloadedPrimarySoakTests : ClusterTestBase
             }
         );
         var leader = Cluster.Nodes[0];
-        var volume = await Cluster.MountLoopVolumeAsync(leader, 4096);
-        leader.WriteConfiguration(
-            leader.Configuration with
-            {
-                DataDirectory = Path.Combine(volume.MountPoint, "data"),
-            }
-        );
+        var volume = await MoveToLoopVolumeAsync(leader);
         leader.Start();
         await Cluster.WaitForLeaderAsync(leader, LongTimeout);
         await Cluster.StartAgentsAsync();
-        await leader.QueryAsync("ALTER SYSTEM SET fsync = on");
-        await leader.QueryAsync("SELECT pg_reload_conf()");
-        await leader.QueryAsync(
-            "CREATE TABLE load AS SELECT id, ''::char(100) AS pad FROM generate_series(0, 100000) id"
-        );
-        await leader.QueryAsync("ALTER TABLE load ADD PRIMARY KEY (id)");
+        await EnableFsyncAsync(leader);
+        await CreateTableAsync(leader);
 
         await using var cpuLoad = CpuLoad.Start(Cluster.RootDirectory);
         var leaderChanges = 0;
@@ -98,6 +87,125 @@ public class OverloadedPrimarySoakTests : ClusterTestBase
         cpuLoad.AssertActive();
     }
 
+    /// <summary>
+    /// Counts the changes of the synchronous standby, all of which are needless because no member fails. The four
+    /// phases add nothing, a bulk load, slow disks on both standbys, and both.
+    /// </summary>
+    [Fact(Explicit = true)]
+    public async Task RarelyChangesStandby_WhenClusterIsOverloaded()
+    {
+        var duration = TimeSpan.FromMinutes(ReadArgumentsOrSkip()[0]) / 4;
+        await PrepareAsync(
+            new ClusterOptions
+            {
+                UseWitness = false,
+                DcsOverrides = new()
+                {
+                    ["synchronous_mode"] = true,
+                    ["ttl"] = 30,
+                    ["loop_wait"] = 10,
+                    ["retry_timeout"] = 10,
+                },
+            }
+        );
+        var leader = Cluster.Nodes[0];
+        List<LoopVolume> volumes =
+        [
+            await MoveToLoopVolumeAsync(Cluster.Nodes[1]),
+            await MoveToLoopVolumeAsync(Cluster.Nodes[2]),
+        ];
+        leader.Start();
+        await Cluster.WaitForLeaderAsync(leader, LongTimeout);
+        await Cluster.StartAgentsAsync();
+        await Task.WhenAll(Cluster.Nodes.Select(EnableFsyncAsync));
+        await CreateTableAsync(leader);
+        await leader.WaitForLogAsync(LongTimeout, LogId.SyncStatusAssigned);
+
+        await using var cpuLoad = CpuLoad.Start(Cluster.RootDirectory);
+        var changes = 0;
+        try
+        {
+            foreach (var isDiskSlow in new[] { false, true })
+            {
+                volumes.ForEach(volume => Throttle(volume, isDiskSlow ? SlowDiskBytesPerSecond : 0));
+                changes += await CountStandbyChangesAsync(leader, duration, hasBulkLoad: false, isDiskSlow);
+                changes += await CountStandbyChangesAsync(leader, duration, hasBulkLoad: true, isDiskSlow);
+            }
+        }
+        finally
+        {
+            volumes.ForEach(volume => Throttle(volume, bytesPerSecond: 0));
+        }
+
+        cpuLoad.AssertActive();
+        Assert.InRange(changes, 0, MaxStandbyChanges);
+    }
+
+    private async Task<int> CountStandbyChangesAsync(
+        TestNode leader,
+        TimeSpan duration,
+        bool hasBulkLoad,
+        bool isDiskSlow
+    )
+    {
+        _commits = 0;
+        var before = CountRemovals();
+        using var end = new CancellationTokenSource(duration);
+        var statements = Enumerable.Repeat(Update, Writers).Concat(hasBulkLoad ? [BulkLoad] : []);
+        await Task.WhenAll(statements.Select(RunClientAsync));
+
+        var changes = CountRemovals() - before;
+        TestArtifacts.RecordMeasurement(
+            $"overloaded synchronous cluster, bulk load: {hasBulkLoad}, slow disks: {isDiskSlow}",
+            $"{changes} standby changes in {(int)duration.TotalSeconds} s, {_commits} commits",
+            $"at most {MaxStandbyChanges} changes in all phases"
+        );
+        return changes;
+
+        // Every change of the only synchronous standby begins with an empty /sync.
+        int CountRemovals() => leader.CountLogged(LogId.SyncStatusAssigned, "[]");
+
+        async Task RunClientAsync(string sql)
+        {
+            await using var session = await ConnectAsync(leader);
+            await WriteAsync(session, sql, end.Token);
+        }
+    }
+
+    /// <summary>Returns the duration in minutes, and <c>unwritable_timeout</c> in seconds.</summary>
+    private static int[] ReadArgumentsOrSkip()
+    {
+        Assert.SkipUnless(
+            LoopVolume.UnavailableReason is null && File.Exists(ThrottleFile),
+            "This test needs root, loop devices and the blkio controller of cgroup v1."
+        );
+        return (Environment.GetEnvironmentVariable("HAAGENT_OVERLOAD") ?? "20,30")
+            .Split(',')
+            .Select(text => int.Parse(text, CultureInfo.InvariantCulture))
+            .ToArray();
+    }
+
+    private async Task<LoopVolume> MoveToLoopVolumeAsync(TestNode node)
+    {
+        var volume = await Cluster.MountLoopVolumeAsync(node, 4096);
+        node.WriteConfiguration(node.Configuration with { DataDirectory = Path.Combine(volume.MountPoint, "data") });
+        return volume;
+    }
+
+    private static async Task EnableFsyncAsync(TestNode node)
+    {
+        await node.QueryAsync("ALTER SYSTEM SET fsync = on");
+        await node.QueryAsync("SELECT pg_reload_conf()");
+    }
+
+    private static async Task CreateTableAsync(TestNode leader)
+    {
+        await leader.QueryAsync(
+            "CREATE TABLE load AS SELECT id, ''::char(100) AS pad FROM generate_series(0, 100000) id"
+        );
+        await leader.QueryAsync("ALTER TABLE load ADD PRIMARY KEY (id)");
+    }
+
     private static void Throttle(LoopVolume volume, int bytesPerSecond) =>
         File.WriteAllText(ThrottleFile, $"{volume.DeviceNumber} {bytesPerSecond}");
 
@@ -112,7 +220,7 @@ public class OverloadedPrimarySoakTests : ClusterTestBase
         {
             var session = await ConnectAsync(leader);
             sessions.Add(session);
-            clients.Add(i < Writers ? WriteAsync(session, end.Token) : CheckpointAsync(session, end.Token));
+            clients.Add(i < Writers ? WriteAsync(session, Update, end.Token) : CheckpointAsync(session, end.Token));
         }
 
         clients.AddRange(
@@ -159,9 +267,9 @@ public class OverloadedPrimarySoakTests : ClusterTestBase
         return connection;
     }
 
-    private async Task WriteAsync(NpgsqlConnection session, CancellationToken end)
+    private async Task WriteAsync(NpgsqlConnection session, string sql, CancellationToken end)
     {
-        await using var command = new NpgsqlCommand(Update, session);
+        await using var command = new NpgsqlCommand(sql, session);
         while (!end.IsCancellationRequested)
         {
             await command.ExecuteNonQueryAsync(CancellationToken.None);

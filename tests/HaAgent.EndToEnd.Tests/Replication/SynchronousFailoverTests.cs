@@ -29,7 +29,9 @@ public class SynchronousFailoverTests : ClusterTestBase
         );
         Assert.Equal((412, "candidate name does not match with sync_standby"), (refused.StatusCode, refused.Body));
 
-        // The asynchronous replica receives a commit that is never acknowledged.
+        // The asynchronous replica receives a commit that is never acknowledged. A running agent would make it
+        // the synchronous standby.
+        LinuxProcesses.Suspend(oldLeader.Agent.Pid);
         await SuspendWalSenderAsync(oldLeader, standby);
         await Eventually.HoldsAsync($"{other.Name} is ahead of {standby.Name}", ShortTimeout, async () =>
             await GetReceivedLsnAsync(other) > await GetReceivedLsnAsync(standby)
@@ -47,6 +49,27 @@ public class SynchronousFailoverTests : ClusterTestBase
         );
         await writer.WaitForCommitAsync(ShortTimeout);
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);
+        await AssertNoSplitBrainAsync();
+    }
+
+    [Fact]
+    [Slow]
+    public async Task ReplacesHungStandby_WhenFirstCommitComesLater()
+    {
+        var leader = await StartAsync(new ClusterOptions { DcsOverrides = new() { ["synchronous_mode"] = true } });
+        var (hanging, other) = await WaitForSynchronousStandbyAsync(leader);
+        using var receiver = SuspendedProcess.SuspendWalReceiver(hanging);
+
+        await using var writer = Cluster.StartWriter(WriteInterval);
+        await writer.WaitForCommitAsync(LongTimeout);
+
+        await leader.WaitForLogAsync(ShortTimeout, LogId.StandbyStalled, $" {hanging.Name} ");
+        Assert.Same(other, (await WaitForSynchronousStandbyAsync(leader)).Synchronous);
+        await leader.KillHostAsync();
+        receiver.Dispose();
+        await Cluster.WaitForLeaderAsync(other, LongTimeout);
+        await writer.WaitForCommitAsync(LongTimeout);
+        await AssertNoRowsLostAsync(writer, other);
         await AssertNoSplitBrainAsync();
     }
 

@@ -15,6 +15,9 @@ internal sealed class SimTransactions(SimServerInstance instance)
     );
     private readonly List<WaitingCommit> _waiting = [];
 
+    /// <summary>Whether any commit is waiting for a synchronous standby.</summary>
+    public bool HasWaitingCommits => _waiting.Count > 0;
+
     /// <summary>Incremented when all sessions are terminated. A session of an earlier generation is closed.</summary>
     public int Generation { get; private set; }
 

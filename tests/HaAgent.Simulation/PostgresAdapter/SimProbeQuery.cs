@@ -40,6 +40,7 @@ internal static class SimProbeQuery
             CheckpointOnCurrentTimeline = !instance.IsInRecovery && controlFileTimeline == branch.TimelineId,
             SynchronousStandbyNames = instance.SyncRep.Names,
             IsCheckpointerIdle = instance.SyncRep.Names.Length > 0 && instance.SyncRep.IsCheckpointerIdle,
+            HasWaitingCommits = instance.Transactions.HasWaitingCommits,
             HasChecksumsOrWalLogHints = true,
             WalSenders = ReadWalSenders(instance),
             Slots = ReadSlots(directory),

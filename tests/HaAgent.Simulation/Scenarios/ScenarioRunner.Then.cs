@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using HaAgent.Guard.Deadlines;
 using HaAgent.Runtime.Requests;
 using HaAgent.Simulation.Agents;
+using HaAgent.Simulation.Checkers;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Running;
 
@@ -73,6 +74,12 @@ internal sealed partial class ScenarioRunner
                 ? null
                 : "it has not"
         ),
+        (@"(\w+) is a synchronous standby", (runner, groups) =>
+            runner.IsInSyncKey(groups[1].Value) ? null : "/sync does not list it"
+        ),
+        (@"(\w+) is not a synchronous standby", (runner, groups) =>
+            runner.IsInSyncKey(groups[1].Value) ? "/sync lists it" : null
+        ),
         (@"the key (\S+) does not exist", (runner, groups) =>
             runner.Cluster.Etcd.Find(SimCluster.Prefix + groups[1].Value) is null ? null : "it does"
         ),
@@ -135,6 +142,10 @@ internal sealed partial class ScenarioRunner
                 : $"it is on {runner.GetTimeline(groups[1].Value)}"
         ),
     ];
+
+    private bool IsInSyncKey(string alias) =>
+        Cluster.Etcd.Find(SimCluster.Prefix + "sync") is { } key
+        && SyncKeyValue.Parse(key.Value).Standbys.Contains(GetNode(alias).Name);
 
     private bool HasDecided(SimNode node, string decision) =>
         FindDecisionKinds(decision).Exists(kind => _decisions.Contains((node.Name, kind)));

@@ -24,6 +24,7 @@ public enum LogId
     JobPhase = 2033,
     PeerStatus = 2050,
     PromiseGiven = 2052,
+    SyncStatusAssigned = 2073,
     StandbyStalled = 2078,
     TooFewStandbys = 2079,
     SyncEditedExternally = 2081,

@@ -1,6 +1,7 @@
 using HaAgent.Core.Node;
 using HaAgent.Core.State.Sync;
 using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Core.Rules.Sync;
 
@@ -11,23 +12,31 @@ namespace HaAgent.Core.Rules.Sync;
 /// <remarks>See docs/adr/0041-promotion-deadline-and-frozen-wal-senders.md.</remarks>
 internal static class FrozenWalSenders
 {
-    /// <summary>Returns the WAL senders that should be resumed if a signal has stopped them.</summary>
-    public static IEnumerable<WalSender> GetStalled(NodeView view) =>
-        view.Settings.Sync.IsOn && view.HasValidAuthority() ? GetStalledFor(view, WalSenderProgress.StallTimeout) : [];
+    /// <summary>The time that it takes to notice a stall and to remove the standby.</summary>
+    private static readonly TimeSpan ReactionTime = TimeSpan.FromSeconds(1.5);
 
-    /// <summary>
-    /// Returns whether a standby no longer counts as connected, because its WAL sender has stalled for <c>ttl</c>. The
-    /// member key of a standby whose host is lost expires after the same time.
-    /// </summary>
-    public static bool IsDisconnected(NodeView view, string name)
+    /// <summary>With a short <c>loop_wait</c>, one slow <c>fsync</c> must not make commits asynchronous.</summary>
+    private static readonly TimeSpan MinCommitWait = TimeSpan.FromSeconds(5);
+
+    /// <summary>Returns the WAL senders that should be resumed if a signal has stopped them.</summary>
+    public static IEnumerable<WalSender> GetStalled(NodeView view)
     {
-        var timeout =
-            view.Settings.Ttl > WalSenderProgress.StallTimeout ? view.Settings.Ttl : WalSenderProgress.StallTimeout;
-        return view.Settings.Sync.IsOn
-            && view.Sql() is { } sql
-            && StandbyTrust.GetSenders(sql, name) is { IsEmpty: false } senders
-            && senders.All(sender => view.State.WalSenders.HasStalledFor(sender, timeout));
+        if (!view.Settings.Sync.IsOn || !view.HasValidAuthority())
+        {
+            return [];
+        }
+
+        // Resume a WAL sender before its standby counts as disconnected.
+        var timeout = GetDisconnectTimeout(view.Settings) - ReactionTime;
+        return GetStalledFor(view, timeout < WalSenderProgress.StallTimeout ? timeout : WalSenderProgress.StallTimeout);
     }
+
+    /// <summary>Returns whether a standby no longer counts as connected, because its WAL sender has stalled.</summary>
+    public static bool IsDisconnected(NodeView view, string name) =>
+        view.Settings.Sync.IsOn
+        && view.Sql() is { } sql
+        && StandbyTrust.GetSenders(sql, name) is { IsEmpty: false } senders
+        && senders.All(sender => view.State.WalSenders.HasBeenBehindFor(sender, GetDisconnectTimeout(view.Settings)));
 
     /// <summary>
     /// Returns a stalled WAL sender that still has a synchronous priority, although <c>synchronous_standby_names</c> no
@@ -42,6 +51,20 @@ internal static class FrozenWalSenders
                 && sender is { CanAcknowledge: true, SyncPriority: > 0 }
                 && !progress.ParsedNames.Names.Contains(sender.ApplicationName, StringComparer.OrdinalIgnoreCase)
             );
+    }
+
+    /// <summary>
+    /// In mode <c>on</c>, commits wait for one <c>loop_wait</c>, as they do after a closed connection. Quorum mode
+    /// waits for <c>ttl</c>, after which the member key of a lost host expires.
+    /// </summary>
+    private static TimeSpan GetDisconnectTimeout(HaSettings settings)
+    {
+        if (settings.Sync.Mode == SyncMode.Quorum)
+        {
+            return settings.Ttl > WalSenderProgress.StallTimeout ? settings.Ttl : WalSenderProgress.StallTimeout;
+        }
+
+        return (settings.LoopWait > MinCommitWait ? settings.LoopWait : MinCommitWait) - ReactionTime;
     }
 
     private static IEnumerable<WalSender> GetStalledFor(NodeView view, TimeSpan duration) =>

@@ -404,7 +404,7 @@ internal static class SyncPolicy
             cluster,
             GetSettings(view),
             view.Self,
-            view.State.WalSenders.HasStalled,
+            name => StalledStandbys.GetRank(view, sql, name),
             preferred: request is { IsSwitchover: true } ? request.Candidate : default,
             view.Site
         );

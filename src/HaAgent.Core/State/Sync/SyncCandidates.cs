@@ -19,7 +19,7 @@ internal static class SyncCandidates
     /// Returns the names of the standbys that should be synchronous, best first. With <c>synchronous_mode: on</c>, at
     /// most <c>synchronous_node_count</c> names are returned.
     /// </summary>
-    /// <param name="hasStalled">Tests whether the member with the given name has stopped confirming WAL.</param>
+    /// <param name="getRank">Returns how well the member with the given name confirms WAL.</param>
     /// <param name="preferred">A member that ranks first if it is healthy.</param>
     /// <param name="site">The site of the primary, or null.</param>
     public static ImmutableArray<string> SelectStandbys(
@@ -27,7 +27,7 @@ internal static class SyncCandidates
         ClusterState cluster,
         SyncSettings settings,
         NodeName self,
-        Func<string, bool> hasStalled,
+        Func<string, StandbyRank> getRank,
         NodeName preferred = default,
         string? site = null
     )
@@ -45,7 +45,7 @@ internal static class SyncCandidates
             .OrderBy(candidate => candidate.Member.Tags.NoFailover)
             .ToList();
         var eligible = ordered
-            .OrderBy(candidate => hasStalled(candidate.Member.Name.Value))
+            .OrderBy(candidate => getRank(candidate.Member.Name.Value))
             .ThenBy(candidate => candidate.Member.Name == preferred ? 0 : RankSite(candidate, ordered, mode, site));
 
         // Any standby of a quorum can confirm, so list those in less preferred sites only if there are too few others.
@@ -180,7 +180,8 @@ internal static class SyncCandidates
             string.Equals(sender.ApplicationName, name.Value, StringComparison.OrdinalIgnoreCase)
         );
 
-    private static Lsn GetConfirmedLsn(WalSender sender, SqlReading.Answered sql) =>
+    /// <summary>Returns the LSN of a standby that commits wait for.</summary>
+    public static Lsn GetConfirmedLsn(WalSender sender, SqlReading.Answered sql) =>
         sql.SynchronousCommit switch
         {
             "remote_apply" => sender.Replayed,

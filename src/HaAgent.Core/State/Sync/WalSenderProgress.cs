@@ -22,6 +22,9 @@ public sealed record WalSenderProgress
     private ImmutableDictionary<string, Position> Confirmed { get; init; } =
         ImmutableDictionary.Create<string, Position>(StringComparer.OrdinalIgnoreCase);
 
+    /// <summary>The short stalls by PID, so that a new connection starts without a backoff.</summary>
+    internal ImmutableDictionary<int, StandbyStall> Stalls { get; private init; } = [];
+
     private Instant ProbedAt { get; init; }
 
     /// <summary>Returns whether a standby has confirmed no WAL for <see cref="StallTimeout"/>.</summary>
@@ -32,6 +35,16 @@ public sealed record WalSenderProgress
     /// <remarks>Either the standby or the WAL sender itself hangs.</remarks>
     public bool HasStalledFor(WalSender sender, TimeSpan duration) =>
         ProbedAt >= Written.GetValueOrDefault(sender.Pid)?.Since + duration;
+
+    /// <summary>Returns the first probe that found a standby behind at its confirmed LSN, or null.</summary>
+    internal Instant? GetBehindSince(string name) => Confirmed.GetValueOrDefault(name)?.BehindSince;
+
+    /// <summary>
+    /// Like <see cref="HasStalledFor"/>, but counts from the first probe that found the standby behind, so that the
+    /// idle time before that probe is not included.
+    /// </summary>
+    internal bool HasBeenBehindFor(WalSender sender, TimeSpan duration) =>
+        ProbedAt >= Written.GetValueOrDefault(sender.Pid)?.BehindSince + duration;
 
     internal WalSenderProgress WithProbe(SqlReading.Answered sql)
     {
@@ -52,11 +65,30 @@ public sealed record WalSenderProgress
             ProbedAt = sql.QueriedAt,
             Written = None.Written.SetItems(written),
             Confirmed = None.Confirmed.SetItems(confirmed),
+            Stalls = None.Stalls.SetItems(TrackStalls(sql)),
         };
 
         Position Track(Position? before, Lsn lsn) =>
-            before?.Lsn == lsn && lsn < sql.Position ? before : new(lsn, sql.QueriedAt);
+            before?.Lsn == lsn && lsn < sql.Position
+                ? before with
+                {
+                    BehindSince = before.BehindSince ?? sql.QueriedAt,
+                }
+                : new(lsn, sql.QueriedAt, BehindSince: lsn < sql.Position ? sql.QueriedAt : null);
     }
 
-    private sealed record Position(Lsn Lsn, Instant Since);
+    private IEnumerable<KeyValuePair<int, StandbyStall>> TrackStalls(SqlReading.Answered sql)
+    {
+        var senders = sql.WalSenders.RemoveAll(sender => !sender.CanAcknowledge);
+        foreach (var sender in senders)
+        {
+            var lsn = SyncCandidates.GetConfirmedLsn(sender, sql);
+            var isOvertaken =
+                sql.HasWaitingCommits && senders.Any(other => SyncCandidates.GetConfirmedLsn(other, sql) > lsn);
+            var before = Stalls.GetValueOrDefault(sender.Pid) ?? new(lsn);
+            yield return new(sender.Pid, before.WithProbe(lsn, isOvertaken, sql.QueriedAt));
+        }
+    }
+
+    private sealed record Position(Lsn Lsn, Instant Since, Instant? BehindSince);
 }

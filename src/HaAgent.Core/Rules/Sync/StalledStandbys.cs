@@ -1,0 +1,81 @@
+using HaAgent.Core.Node;
+using HaAgent.Core.State.Sync;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Core.Rules.Sync;
+
+/// <summary>Finds the synchronous standbys that block commits, and the standbys that can replace them.</summary>
+/// <remarks>
+/// This affects only the choice of standbys. <see cref="SyncPlan"/> makes any choice safe. See
+/// docs/adr/0100-replace-a-stalled-standby.md.
+/// </remarks>
+internal static class StalledStandbys
+{
+    /// <summary>Returns the synchronous standbys that are connected, but have stopped confirming WAL.</summary>
+    public static IEnumerable<string> GetNames(NodeView view) =>
+        view.State.Replication.ParsedNames.Names.Where(name =>
+            IsBlocking(view, name)
+            || view.State.WalSenders.HasStalled(name)
+            || FrozenWalSenders.IsDisconnected(view, name)
+        );
+
+    /// <summary>Returns whether commits wait for a standby that has not advanced since the given probe.</summary>
+    public static bool IsStallSuspected(NodeView view, Instant probedAt) =>
+        view.Sql() is { HasWaitingCommits: true }
+        && view.State.Replication.ParsedNames.Names.Any(name =>
+            view.State.WalSenders.GetBehindSince(name) <= probedAt && !view.State.WalSenders.HasStalled(name)
+        );
+
+    /// <summary>Ranks a streaming standby for the choice of the synchronous standbys.</summary>
+    public static StandbyRank GetRank(NodeView view, SqlReading.Answered sql, string name)
+    {
+        if (view.Settings.Sync.Mode == SyncMode.On && !IsSynchronous(view, name))
+        {
+            return GetRankOfSubstitute(view, sql, name);
+        }
+
+        if (view.State.WalSenders.HasStalled(name))
+        {
+            return StandbyRank.Stalled;
+        }
+
+        return IsBlocking(view, name) ? StandbyRank.Blocking : StandbyRank.Healthy;
+    }
+
+    private static StandbyRank GetRankOfSubstitute(NodeView view, SqlReading.Answered sql, string name)
+    {
+        var senders = view.State.WalSenders;
+        if (sql.QueriedAt >= senders.GetBehindSince(name) + StandbyStall.MinTimeout)
+        {
+            return StandbyRank.NotAdvancing;
+        }
+
+        var own = FindStall(view, name);
+        var blocking = view.State.Replication.ParsedNames.Names.Where(other => IsBlocking(view, other));
+        if (blocking.Any(other => FindStall(view, other)?.Confirmed >= own?.Confirmed))
+        {
+            return StandbyRank.Behind;
+        }
+
+        // A recovered standby returns at once if its substitute cannot be promoted.
+        var isNeededForFailover = (view.Cluster?.Members ?? []).Any(member =>
+            IsSynchronous(view, member.Name.Value) && (member.Tags.NoFailover || member.HasWriteFault)
+        );
+        return own?.IsRecent(sql.QueriedAt) == true && !isNeededForFailover
+            ? StandbyRank.Recovered
+            : StandbyRank.Healthy;
+    }
+
+    private static bool IsSynchronous(NodeView view, string name) =>
+        view.State.Replication.ParsedNames.Names.Contains(name, StringComparer.OrdinalIgnoreCase);
+
+    private static bool IsBlocking(NodeView view, string name) =>
+        view.Settings.Sync.Mode == SyncMode.On && FindStall(view, name) is { HasTimedOut: true };
+
+    private static StandbyStall? FindStall(NodeView view, string name) =>
+        view.Sql() is { } sql && StandbyTrust.GetSenders(sql, name) is [var sender]
+            ? view.State.WalSenders.Stalls.GetValueOrDefault(sender.Pid)
+            : null;
+}
