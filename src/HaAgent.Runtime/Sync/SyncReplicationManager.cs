@@ -170,7 +170,7 @@ internal sealed class SyncReplicationManager(IDcs dcs, IServerReplication postgr
 
     /// <summary>Writes <c>/sync</c>, or deletes it if <paramref name="value"/> is null.</summary>
     /// <param name="isUrgent">
-    /// Whether commits wait for this write. The standby's host may also have run a DCS server, so the attempts are short.
+    /// Whether commits wait for this write. The attempts are then short, because a DCS server may be lost too.
     /// </param>
     /// <returns>Whether the DCS confirmed the write.</returns>
     /// <remarks>
@@ -206,8 +206,8 @@ internal sealed class SyncReplicationManager(IDcs dcs, IServerReplication postgr
             }
 
             // Back off after a denied write too, because the next step would repeat it at once.
-            var hasTimedOut = Instant.Now(loop.Clock) >= startedAt + UrgentTimeout;
-            await Task.Delay(isUrgent && hasTimedOut ? TimeSpan.Zero : RetryDelay, loop.Clock);
+            var delay = isUrgent ? (startedAt + UrgentTimeout).DelayFrom(Instant.Now(loop.Clock)) : RetryDelay;
+            await Task.Delay(delay, loop.Clock);
             timeout += timeout < view.Settings.RetryTimeout ? UrgentTimeout : TimeSpan.Zero;
             mayStillArrive |= outcome == WriteOutcome.Unknown;
         } while (mayStillArrive);

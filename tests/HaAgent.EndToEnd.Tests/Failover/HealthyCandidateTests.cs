@@ -52,7 +52,9 @@ public class HealthyCandidateTests : ClusterTestBase
             {
                 Nodes = 2,
                 LoopWaitSeconds = 1,
-                DcsOverrides = new() { ["synchronous_mode"] = true },
+
+                // Without strict mode, the primary could give up its stalled standby before it is killed.
+                DcsOverrides = new() { ["synchronous_mode"] = true, ["synchronous_mode_strict"] = true },
             }
         );
         var standby = (await WaitForSyncStandbysAsync(1))[0];
@@ -70,6 +72,7 @@ public class HealthyCandidateTests : ClusterTestBase
         }
 
         await Cluster.WaitForLeaderAsync(standby, LongTimeout);
+        await standby.Rest.PatchConfigAsync(new() { ["synchronous_mode_strict"] = false });
         await AssertNoRowsLostAsync(writer, standby);
         await AssertNoSplitBrainAsync();
     }
