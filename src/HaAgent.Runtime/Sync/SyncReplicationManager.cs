@@ -26,7 +26,7 @@ internal sealed class SyncReplicationManager(IDcs dcs, IServerReplication postgr
 
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>The timeout of the first attempt to remove a stalled standby, and its growth with each retry.</summary>
+    /// <summary>The timeout of the first attempt to remove a failed standby, and its growth with each retry.</summary>
     private static readonly TimeSpan UrgentTimeout = TimeSpan.FromMilliseconds(250);
 
     private const string Activity = "a change of the synchronous standbys";
@@ -115,7 +115,7 @@ internal sealed class SyncReplicationManager(IDcs dcs, IServerReplication postgr
                     view,
                     SyncRecord.Write(view.Self, sync.Quorum, sync.Standbys),
                     sync.ExpectedVersion,
-                    isUrgent: RemovesStalledStandby(view, sync)
+                    isUrgent: RemovesFailedStandby(view, sync)
                 );
                 break;
             case SyncPolicy.SyncChange.ClearSyncKey clear:
@@ -145,8 +145,18 @@ internal sealed class SyncReplicationManager(IDcs dcs, IServerReplication postgr
         return isSyncKeyWritten;
     }
 
-    private static bool RemovesStalledStandby(NodeView view, SyncPolicy.SyncChange.WriteSyncKey change) =>
-        StalledStandbys.GetNames(view).Except(change.Standbys, StringComparer.OrdinalIgnoreCase).Any();
+    /// <summary>Returns whether the change removes a standby that has stalled or disconnected.</summary>
+    private static bool RemovesFailedStandby(NodeView view, SyncPolicy.SyncChange.WriteSyncKey change)
+    {
+        if (view.Sql() is not { } sql || view.Cluster?.Sync is not { } sync || sync.Leader != view.Self)
+        {
+            return false;
+        }
+
+        var disconnected = sync.Voters.Where(name => StandbyTrust.GetSenders(sql, name).IsEmpty);
+        var failed = StalledStandbys.GetNames(view).Concat(disconnected);
+        return failed.Except(change.Standbys, StringComparer.OrdinalIgnoreCase).Any();
+    }
 
     private void LogSyncKeyChange(NodeView view, SyncPolicy.SyncChange change)
     {
