@@ -63,8 +63,8 @@ public class StalledStandbysTests
     }
 
     [Theory]
-    [InlineData(false, 8, Kept)]
-    [InlineData(false, 8.5, Removed)]
+    [InlineData(false, 6, Kept)]
+    [InlineData(false, 6.5, Removed)]
     [InlineData(true, 15, Kept)]
     public void GivesUpLastStandbyWithinLoopWait_UnlessStrict(bool isStrict, double seconds, string expected) =>
         Assert.Equal(expected, Stall(CreatePrimary(isStrict), seconds, ("b", 5)));

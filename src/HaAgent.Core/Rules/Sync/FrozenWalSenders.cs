@@ -12,11 +12,14 @@ namespace HaAgent.Core.Rules.Sync;
 /// <remarks>See docs/adr/0041-promotion-deadline-and-frozen-wal-senders.md.</remarks>
 internal static class FrozenWalSenders
 {
-    /// <summary>The time that it takes to notice a stall and to remove the standby.</summary>
-    private static readonly TimeSpan ReactionTime = TimeSpan.FromSeconds(1.5);
+    /// <summary>The time to notice a stall and to remove the standby, including an election in the DCS.</summary>
+    private static readonly TimeSpan RemovalTime = TimeSpan.FromSeconds(3.5);
+
+    /// <summary>The time that a resumed WAL sender has to advance.</summary>
+    private static readonly TimeSpan ResumptionTime = TimeSpan.FromSeconds(1.5);
 
     /// <summary>With a short <c>loop_wait</c>, one slow <c>fsync</c> must not make commits asynchronous.</summary>
-    private static readonly TimeSpan MinCommitWait = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MinDisconnectTimeout = TimeSpan.FromSeconds(3.5);
 
     /// <summary>Returns the WAL senders that should be resumed if a signal has stopped them.</summary>
     public static IEnumerable<WalSender> GetStalled(NodeView view)
@@ -27,7 +30,7 @@ internal static class FrozenWalSenders
         }
 
         // Resume a WAL sender before its standby counts as disconnected.
-        var timeout = GetDisconnectTimeout(view.Settings) - ReactionTime;
+        var timeout = GetDisconnectTimeout(view.Settings) - ResumptionTime;
         return GetStalledFor(view, timeout < WalSenderProgress.StallTimeout ? timeout : WalSenderProgress.StallTimeout);
     }
 
@@ -54,7 +57,7 @@ internal static class FrozenWalSenders
     }
 
     /// <summary>
-    /// In mode <c>on</c>, commits wait for one <c>loop_wait</c>, as they do after a closed connection. Quorum mode
+    /// In mode <c>on</c>, commits wait for up to one <c>loop_wait</c>, as after a closed connection. Quorum mode
     /// waits for <c>ttl</c>, after which the member key of a lost host expires.
     /// </summary>
     private static TimeSpan GetDisconnectTimeout(HaSettings settings)
@@ -64,7 +67,8 @@ internal static class FrozenWalSenders
             return settings.Ttl > WalSenderProgress.StallTimeout ? settings.Ttl : WalSenderProgress.StallTimeout;
         }
 
-        return (settings.LoopWait > MinCommitWait ? settings.LoopWait : MinCommitWait) - ReactionTime;
+        var timeout = settings.LoopWait - RemovalTime;
+        return timeout > MinDisconnectTimeout ? timeout : MinDisconnectTimeout;
     }
 
     private static IEnumerable<WalSender> GetStalledFor(NodeView view, TimeSpan duration) =>
