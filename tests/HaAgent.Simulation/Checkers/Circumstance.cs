@@ -27,6 +27,9 @@ internal enum Circumstance
     /// <summary>The DCS was rolled back while the node relied on the lock.</summary>
     LockRolledBack,
 
+    /// <summary>A rollback of the DCS has returned the lock to the node while its host was down.</summary>
+    LockRestoredWhileDown,
+
     /// <summary>An operator has chosen the node as the primary, or has chosen one that lacks the commit.</summary>
     OperatorOverride,
 

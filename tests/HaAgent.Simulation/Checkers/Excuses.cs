@@ -64,6 +64,7 @@ internal static class Excuses
             [PrimaryWithoutLock, PrimaryStopped, LockOverlap, OverestimatedAuthority, WrongWriteOutcome],
             Has(Circumstance.LockRolledBack)
         ),
+        new("undetectable rollback", Restores, 5, [SecondWriter], CannotLearnOfRollback),
         new("synchronous mode off", AsynchronousLoss, 20, [LostCommit, CommitAtRisk], WasSynchronousModeOff),
         new("manual failover", Restores, 18, [LostCommit, OutdatedData], Has(Circumstance.OperatorOverride)),
         new("undetectable revert", Restores, 12, [LostCommit], Has(Circumstance.UndetectableRevert)),
@@ -87,6 +88,12 @@ internal static class Excuses
             breach.Commit is { } commit ? truth.Has(commit, circumstance) : truth.Has(breach.Node, circumstance);
 
     private static bool IsDeposed(GroundTruth truth, Breach breach) => truth.IsDeposed(breach.Node);
+
+    private static bool CannotLearnOfRollback(GroundTruth truth, Breach breach) =>
+        truth.Has(breach.Node, Circumstance.LockRestoredWhileDown)
+        && truth
+            .Cluster.Nodes.Where(other => other != breach.Node && !other.IsDown)
+            .All(other => !truth.Cluster.World.Network.CanReach(breach.Node.Name, other.Name));
 
     private static bool WasSynchronousModeOff(GroundTruth truth, Breach breach) =>
         truth.WasAsynchronousSince(breach.Commit?.At ?? truth.Cluster.World.Time.Now);

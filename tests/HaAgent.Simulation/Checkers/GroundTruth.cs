@@ -185,6 +185,10 @@ internal sealed class GroundTruth(SimCluster cluster, FailoverRequestTracker fai
                 _keyEditNoticedBy = Now + NoticeDelay;
                 OnLeaderKeyEdited(change.Before?.Value.ToStringUtf8());
                 break;
+            case { Path: SimCluster.Prefix + "leader", Cause.Kind: KeyChangeCause.Rollback, After: { } key }
+                when cluster.Find(key.Value.ToStringUtf8()) is { IsDown: true } holder:
+                Mark(holder, Circumstance.LockRestoredWhileDown);
+                break;
             case { Path: SimCluster.Prefix + "leader", Cause.Kind: KeyChangeCause.Client }:
                 _keyEditNoticedBy = Now;
                 break;
