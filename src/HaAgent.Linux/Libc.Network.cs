@@ -9,11 +9,23 @@ public static unsafe partial class Libc
     public const byte AF_INET6 = 10;
     public const byte AF_NETLINK = 16;
     public const byte AF_PACKET = 17;
+    public const int SOCK_STREAM = 1;
     public const int SOCK_RAW = 3;
     public const byte IPPROTO_TCP = 6;
     public const byte IPPROTO_ICMPV6 = 58;
     public const int SOL_SOCKET = 1;
+    public const int SO_ERROR = 4;
+    public const int SO_LINGER = 13;
     public const int SO_ATTACH_FILTER = 26;
+    public const int TCP_QUICKACK = 12;
+
+    // Errors of connect(2).
+    public const int ENETUNREACH = 101;
+    public const int ECONNRESET = 104;
+    public const int ECONNREFUSED = 111;
+    public const int EHOSTDOWN = 112;
+    public const int EHOSTUNREACH = 113;
+    public const int EINPROGRESS = 115;
 
     // The Ethernet hardware type and protocols; see packet(7).
     public const ushort ARPHRD_ETHER = 1;
@@ -63,6 +75,14 @@ public static unsafe partial class Libc
     /// <summary>Reads the address of a socket. See getsockname(2).</summary>
     [LibraryImport(LibraryName, SetLastError = true)]
     public static partial int getsockname(int descriptor, Span<byte> address, ref int size);
+
+    /// <summary>Connects a socket to an address. See connect(2).</summary>
+    [LibraryImport(LibraryName, SetLastError = true)]
+    public static partial int connect(int descriptor, ReadOnlySpan<byte> address, int size);
+
+    /// <summary>Reads an integer option of a socket. See getsockopt(2).</summary>
+    [LibraryImport(LibraryName, SetLastError = true)]
+    public static partial int getsockopt(int descriptor, int level, int option, out int value, ref int size);
 
     /// <summary>Sets an option of a socket. See setsockopt(2).</summary>
     [LibraryImport(LibraryName, SetLastError = true)]

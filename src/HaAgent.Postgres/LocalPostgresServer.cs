@@ -64,6 +64,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
     private readonly ReplicaCreator _replicaCreator;
     private readonly ArchiveBacklog _backlog;
     private readonly BacklogArchiver _archiver;
+    private readonly ArchiveBypass _archiveBypass;
     private readonly PgRewind _rewind;
     private readonly LogicalSlotCopier _slotCopier;
     private readonly DivergenceInspector _divergenceInspector;
@@ -96,6 +97,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
         );
         _backlog = new ArchiveBacklog(context);
         _archiver = new BacklogArchiver(context, _backlog, new(context, _backlog, FindArchiveReadCommand));
+        _archiveBypass = new ArchiveBypass(context);
         _replaced = new ReplacedData(context);
         _replicaCreator = new ReplicaCreator(context, _directoryManager, _backlog, _replaced);
         _divergenceInspector = new DivergenceInspector(context);
@@ -186,6 +188,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
 
         await server._catalogs.LoadAsync();
         await server._monitor.PollAsync();
+        _ = Task.Run(server._archiveBypass.End); // A killed agent may have left a bypass. The disk may hang.
         server._archiver.Wake();
         server._replaced.Wake();
         return server;
@@ -249,6 +252,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
             }
 
             _archiver.Wake();
+            _archiveBypass.End(); // pg_rewind copies the marker of its source.
             _context.WalSave.EndWait();
             var result = await _starter.RunAsync(plan, deadline, timeout, cancellationToken);
             _applier.TlsFiles.Refresh();
@@ -317,7 +321,11 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
 
     public Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken) =>
         RunJobAsync(() =>
-            new ServerPromoter(_context, _waiter, _replayConflicts).PromoteAsync(next, deadline, cancellationToken)
+            new ServerPromoter(_context, _waiter, _replayConflicts, _archiveBypass).PromoteAsync(
+                next,
+                deadline,
+                cancellationToken
+            )
         );
 
     public Task<long> SampleRecoveryActivityAsync() =>
@@ -479,6 +487,8 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
             cancellationToken
         );
 
+    public void SetArchiveUse(ArchiveUse use) => _archiveBypass.SetUse(use);
+
     public Task RestoreHistoryAsync(OwnTimelines own, CancellationToken cancellationToken) =>
         StepRunner.RunAsync(_context, "restoring the timeline history", logOnlyFailure: true, async () =>
         {
@@ -495,6 +505,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _archiver.DisposeAsync().ConfigureAwait(false);
+        _archiveBypass.Dispose();
         _replaced.Dispose();
         _divergedWalSaver.Dispose();
         _writeProbe.Dispose();

@@ -28,6 +28,9 @@ public interface IServerWal : IServerProbe
     /// standby can follow those timelines without streaming. A file that cannot be restored is skipped.
     /// </summary>
     Task RestoreHistoryAsync(OwnTimelines own, CancellationToken cancellationToken);
+
+    /// <summary>Sets whether a <c>restore_command</c> that hangs may be skipped. Never blocks.</summary>
+    void SetArchiveUse(ArchiveUse use);
 }
 
 public sealed record HistoryFile(ImmutableArray<HistoryLine> Lines, DateTimeOffset ModifiedAt);

@@ -19,25 +19,24 @@ internal sealed class ArchivedTimelines(ServerContext context)
 {
     private static readonly TimeSpan RestoreTimeout = TimeSpan.FromMinutes(1);
 
-    /// <summary>How long a promotion waits for each file.</summary>
-    private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(5);
-
     private readonly string? _command = HistoryFilter.FindFilteredCommand(context.ReadConfFiles());
 
     private string WalDirectory => Path.Combine(context.DataDirectory, "pg_wal");
 
+    /// <summary>How long the last call of <c>restore_command</c> took; null if it has timed out.</summary>
+    public TimeSpan? ResponseTime { get; private set; } = TimeSpan.Zero;
+
     /// <summary>Returns the first ID from <paramref name="timeline"/> on for which the archive has no file.</summary>
+    /// <param name="timeout">How long to wait for each file.</param>
     /// <param name="deadline">When to stop searching. As in PostgreSQL, a failure counts as a missing file.</param>
     public async Task<Timeline> FindUnusedAsync(
         Timeline timeline,
+        TimeSpan timeout,
         Instant deadline,
         CancellationToken cancellationToken
     )
     {
-        while (
-            await FetchAsync(timeline, Instant.Min(deadline, context.Now + SearchTimeout), cancellationToken)
-                is not null
-        )
+        while (await FetchAsync(timeline, Instant.Min(deadline, context.Now + timeout), cancellationToken) is not null)
         {
             timeline = new Timeline(timeline.Value + 1);
         }
@@ -167,7 +166,8 @@ internal sealed class ArchivedTimelines(ServerContext context)
     /// <summary>Returns the content of an archived history file, or null if it cannot be restored in time.</summary>
     private async Task<string?> FetchAsync(Timeline timeline, Instant deadline, CancellationToken cancellationToken)
     {
-        var timeout = deadline - context.Now;
+        var startedAt = context.Now;
+        var timeout = deadline - startedAt;
         if (_command is null || timeout <= TimeSpan.Zero)
         {
             return null;
@@ -175,6 +175,7 @@ internal sealed class ArchivedTimelines(ServerContext context)
 
         var commands = new WalArchiveCommands(context);
         var (result, content) = await commands.ReadHistoryAsync(_command, timeline, timeout, cancellationToken);
+        ResponseTime = result.HasTimedOut ? null : context.Now - startedAt;
         if (result.HasTimedOut)
         {
             var name = TimelineHistory.GetFileName(timeline);

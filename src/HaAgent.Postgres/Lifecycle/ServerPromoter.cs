@@ -12,7 +12,12 @@ namespace HaAgent.Postgres.Lifecycle;
 
 /// <summary>Carries out one promotion of the running standby.</summary>
 /// <remarks>See docs/adr/0046-pg-ctl.md.</remarks>
-internal sealed class ServerPromoter(ServerContext context, ServerWaiter waiter, ReplayConflictResolver conflicts)
+internal sealed class ServerPromoter(
+    ServerContext context,
+    ServerWaiter waiter,
+    ReplayConflictResolver conflicts,
+    ArchiveBypass archive
+)
 {
     private const string TooLate = "the deadline for the promotion had passed";
 
@@ -56,7 +61,7 @@ internal sealed class ServerPromoter(ServerContext context, ServerWaiter waiter,
 
         // An archive that hangs must leave enough time for the promotion.
         var searchTime = (deadline - context.Now) / 2;
-        next = await new ArchivedTimelines(context).FindUnusedAsync(next, context.Now + searchTime, cancellationToken);
+        next = await archive.PreparePromotionAsync(next, context.Now + searchTime, cancellationToken);
         SkipUsedTimelines(control.Checkpoint.Timeline, next);
         var canUsePgCtl = context.PgCtl.CheckUsable("promote", server);
         cancellationToken.ThrowIfCancellationRequested();

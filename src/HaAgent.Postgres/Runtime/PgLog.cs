@@ -338,4 +338,7 @@ internal static partial class PgLog
         Message = "{Path} was changed or removed outside the agent. Applying the configuration again"
     )]
     public static partial void FileDrifted(ILogger logger, string path);
+
+    [LoggerMessage(EventId = 5303, Level = LogLevel.Debug, Message = "restore_command responds in {Seconds:0.###} s")]
+    public static partial void ArchiveMeasured(ILogger logger, double seconds);
 }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using HaAgent.Core.Node;
 using HaAgent.Core.Rules.EarlyTakeover;
 using HaAgent.Core.State.EarlyTakeover;
@@ -38,6 +39,9 @@ internal sealed partial class HostMonitor(
     private Task _answering = Task.CompletedTask;
     private Instant _nextChallengeAt;
 
+    /// <summary>The probes in progress, which repeat outside of the loop for as long as they succeed.</summary>
+    private (ImmutableArray<Member> Members, CancellationTokenSource Repetition)? _probes;
+
     private Instant Now => Instant.Now(loop.Clock);
 
     private DcsVersion Challenge => (dcs.Latest as DcsReading.Available)?.Cluster.ChallengeVersion ?? DcsVersion.Absent;
@@ -46,6 +50,7 @@ internal sealed partial class HostMonitor(
     public void Update(NodeView view)
     {
         _view = view;
+        StopRepeatingIfNeeded(view);
         if (view.HasLeaderKey())
         {
             StartAnswer(Challenge);
@@ -78,9 +83,19 @@ internal sealed partial class HostMonitor(
 
     private async Task RunRoundAsync(NodeView view, IDcsTakeover takeover)
     {
-        var (startedAt, challenge) = (Now, Challenge);
+        var (leader, challenge) = (view.State.Dcs.Last?.LeaderName ?? NodeName.None, Challenge);
         var members = EarlyTakeoverPolicy.GetProbedMembers(view);
-        var areAlive = await Task.WhenAll(members.Select(member => peers.IsHostAliveAsync(member, ProbeTimeout)));
+        var hosts = await ProbeAsync(view, members);
+        var startedAt = hosts.Max(host => host.StartedAt);
+
+        // The probes may have run for days, and the meaning of a refusal depends on the current state of replication.
+        var server = hosts.Any(host => host.Response == HostResponse.Refused)
+            ? await postgres.ProbeAsync(Now + ProbeTimeout, CancellationToken.None)
+            : postgres.Latest;
+        view = (_view ?? view) with { Postgres = server };
+        var areAlive = members
+            .Zip(hosts, (member, host) => EarlyTakeoverPolicy.IsAlive(view, member.Name, host.Response))
+            .ToList();
         if (areAlive.All(isAlive => isAlive == true))
         {
             _nextChallengeAt = default;
@@ -101,7 +116,6 @@ internal sealed partial class HostMonitor(
         var reading = postgres.ProbeAsync(Now + ProbeTimeout, CancellationToken.None);
         var hasReadDcs = await takeover.RefreshAsync(Now + DcsTimeout, CancellationToken.None);
         var received = ((await reading).Sql as SqlReading.Answered)?.Received;
-        var leader = view.State.Dcs.Last?.LeaderName ?? NodeName.None;
         loop.Node.ApplyAndWake(
             new HostsProbed(leader, challenge, IsReachable: lost is null, hasReadDcs, startedAt, Now)
             {
@@ -113,6 +127,55 @@ internal sealed partial class HostMonitor(
             await ChallengeIfDueAsync(view with { Dcs = dcs.Latest }, lost.Name);
         }
     }
+
+    /// <summary>Probes the members until one probe fails or a result is needed, and returns the last results.</summary>
+    private async Task<HostReading[]> ProbeAsync(NodeView view, ImmutableArray<Member> members)
+    {
+        using var repetition = new CancellationTokenSource();
+        _probes = (members, repetition);
+        StopRepeatingIfNeeded(view);
+        try
+        {
+            return await Task.WhenAll(members.Select(ProbeOneAsync));
+        }
+        finally
+        {
+            _probes = null;
+        }
+
+        async Task<HostReading> ProbeOneAsync(Member member)
+        {
+            try
+            {
+                return await peers.ProbeHostAsync(member, repetition.Token);
+            }
+            finally
+            {
+                StopRepeating();
+            }
+        }
+    }
+
+    /// <summary>A successful probe matters only if it can answer a challenge or end a suspicion.</summary>
+    private void StopRepeatingIfNeeded(NodeView view)
+    {
+        if (_probes is not { Members: var probed })
+        {
+            return;
+        }
+
+        var wanted = EarlyTakeoverPolicy.GetProbedMembers(view);
+        var isUnchanged = probed.Select(GetTarget).SequenceEqual(wanted.Select(GetTarget));
+        if (!isUnchanged || Challenge != DcsVersion.Absent || loop.Node.State.Suspicion is not null)
+        {
+            StopRepeating();
+        }
+
+        static (NodeName, string?, string?, bool) GetTarget(Member member) =>
+            (member.Name, member.ApiUrl, member.ConnUrl, member.HasPrimaryRole);
+    }
+
+    private void StopRepeating() => _probes?.Repetition.Cancel();
 
     private async Task ChallengeIfDueAsync(NodeView view, NodeName lost)
     {
@@ -157,6 +220,10 @@ internal sealed partial class HostMonitor(
         }
     }
 
-    [LoggerMessage(EventId = 2770, Level = LogLevel.Warning, Message = "The host of {Member} does not respond")]
+    [LoggerMessage(
+        EventId = 2770,
+        Level = LogLevel.Warning,
+        Message = "The host of {Member} does not respond, or refuses connections"
+    )]
     private static partial void LogUnreachable(ILogger logger, NodeName member);
 }

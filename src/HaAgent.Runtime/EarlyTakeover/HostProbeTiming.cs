@@ -5,6 +5,9 @@ namespace HaAgent.Runtime.EarlyTakeover;
 /// <summary>The timing of the host probes, in the agent and in <c>--follow-leader</c>.</summary>
 public static class HostProbeTiming
 {
+    /// <summary>The connection attempts of one probe. TCP itself repeats a lost SYN only after a second.</summary>
+    public const int Attempts = 8;
+
     public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>

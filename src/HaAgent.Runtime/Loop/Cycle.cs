@@ -2,6 +2,7 @@ using HaAgent.Core;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.EarlyTakeover;
 using HaAgent.Core.Rules.Sync;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Server;
@@ -235,6 +236,9 @@ internal sealed class Cycle(
         loop.Faults.Run("the check of logical slots", () => housekeepers.LogicalSlots.Start(view));
         loop.Faults.Run("the check of the promotion", () => housekeepers.Promotion.Update(view));
         loop.Faults.Run("the check of the other hosts", () => housekeepers.Hosts.Update(view));
+        loop.Faults.Run("the check of the archive", () =>
+            dependencies.Postgres.SetArchiveUse(ArchivePolicy.GetUse(view))
+        );
     }
 
     private NodeView Observe()

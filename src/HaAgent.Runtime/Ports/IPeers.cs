@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Core.State.EarlyTakeover;
 using HaAgent.Core.State.Election;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
@@ -36,9 +37,10 @@ public interface IPeers
     /// <returns>Null if the member has stored the chunk; otherwise an error message.</returns>
     Task<string?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout);
 
-    /// <summary>Tries to open TCP connections to a member. Its kernel responds even if no process does.</summary>
-    /// <returns>Whether an attempt was accepted or refused within the timeout; null if too few could be made.</returns>
-    Task<bool?> IsHostAliveAsync(Member member, TimeSpan timeout);
+    /// <summary>Probes a member's ports at intervals, until a probe has no connection accepted.</summary>
+    /// <param name="stopRepeating">Makes the current probe the last one. At least one probe is always made.</param>
+    /// <returns>The result of the last probe.</returns>
+    Task<HostReading> ProbeHostAsync(Member member, CancellationToken stopRepeating);
 
     /// <summary>Opens connections in advance, so that an election does not have to wait for them.</summary>
     void WarmUp(ImmutableArray<PeerAddress> peers);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Core.State.EarlyTakeover;
 using HaAgent.Core.State.Election;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
@@ -55,7 +56,8 @@ internal sealed class FakeFailsafePeers(VirtualClock time) : IPeers
     public Task<string?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout) =>
         Task.FromResult<string?>("connection refused");
 
-    public Task<bool?> IsHostAliveAsync(Member member, TimeSpan timeout) => Task.FromResult<bool?>(true);
+    public Task<HostReading> ProbeHostAsync(Member member, CancellationToken stopRepeating) =>
+        Task.FromResult(new HostReading(HostResponse.Accepted, StartedAt: default));
 
     public void WarmUp(ImmutableArray<PeerAddress> peers) { }
 }

@@ -164,6 +164,8 @@ internal sealed class FakeRunningPrimary(TimeProvider clock) : IPostgresServer
 
     public Task<StepResult> AppendWalAsync(WalChunk chunk, CancellationToken cancellationToken) => throw Unexpected();
 
+    public void SetArchiveUse(ArchiveUse use) { }
+
     public Task RestoreHistoryAsync(OwnTimelines own, CancellationToken cancellationToken) => throw Unexpected();
 
     public Task<bool> RefreshNameAtSourceAsync(Upstream source, CancellationToken cancellationToken) =>

@@ -36,6 +36,27 @@ public class LostHostTakeoverTests : TakeoverTestBase
     }
 
     [Fact]
+    public async Task StrictClusterAcceptsWrites_AfterAgentServerAndArchiveDie()
+    {
+        await PrepareAsync();
+        var outage = Path.Join(Cluster.RootDirectory, "outage");
+        Fixture.Configure("bootstrap.dcs.synchronous_mode_strict", true);
+        Fixture.Configure("postgresql.recovery_conf.restore_command", $"test -e {outage} && sleep 600");
+        var roles = await Fixture.StartAsync();
+        var postmaster = roles.Standby.FindPostmasterPid();
+        var writer = Fixture.StartWriter(Cluster.Nodes);
+        await writer.WaitForCommitAsync(Timeout);
+
+        File.WriteAllText(outage, "");
+        await roles.Leader.KillHostAsync();
+
+        await WaitForTakeoverAsync(roles);
+        await writer.WaitForCommitAsync(Timeout);
+        Assert.Equal(0, await Fixture.StopWritersAndCountLostRowsAsync(roles.Standby));
+        Assert.Equal(postmaster, roles.Standby.FindPostmasterPid());
+    }
+
+    [Fact]
     public async Task OnlyRecordsTakeovers_InObserveMode()
     {
         await PrepareAsync();

@@ -63,6 +63,8 @@ internal sealed record SimAgentEnvironment
     public required SimPoolerBehavior PoolerBehavior { get; init; }
     public required Func<string, SimAgent?> FindAgent { get; init; }
     public required Func<string, SimHost?> FindHost { get; init; }
+
+    public required Func<string, bool> IsServerListening { get; init; }
     public required string BootstrapConfig { get; init; }
     public required Func<SimDirectory> GetDirectory { get; init; }
 
@@ -291,7 +293,13 @@ internal sealed class SimAgent
             _environment.Identity.Name,
             _environment.OnWriteRefused
         );
-        var peers = new SimPeers(Process, _clock, _environment.FindAgent, _environment.FindHost);
+        var peers = new SimPeers(
+            Process,
+            _clock,
+            _environment.FindAgent,
+            _environment.FindHost,
+            _environment.IsServerListening
+        );
         _loop = new HaLoop(
             new HaLoopDependencies
             {

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
+using HaAgent.Core.State.EarlyTakeover;
 using HaAgent.Core.State.Election;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
+using HaAgent.Runtime.EarlyTakeover;
 using HaAgent.Runtime.Ports;
 using HaAgent.Simulation.Kernel;
 
@@ -13,7 +15,8 @@ internal sealed class SimPeers(
     SimProcess caller,
     TimeProvider clock,
     Func<string, SimAgent?> findAgent,
-    Func<string, SimHost?> findHost
+    Func<string, SimHost?> findHost,
+    Func<string, bool> isServerListening
 ) : IPeers
 {
     private SimNetwork Network => caller.Host.World.Network;
@@ -52,37 +55,86 @@ internal sealed class SimPeers(
         return completion.Task;
     }
 
-    public Task<bool?> IsHostAliveAsync(Member member, TimeSpan timeout)
+    public Task<HostReading> ProbeHostAsync(Member member, CancellationToken stopRepeating)
     {
-        const int Attempts = 8;
-        var completion = new TaskCompletionSource<bool?>();
-        Connect(attempt: 0);
+        var completion = new TaskCompletionSource<HostReading>();
+        HostReading? whileSleeping = null;
+        stopRepeating.Register(() =>
+        {
+            if (whileSleeping is { } last)
+            {
+                caller.Deliver(() => completion.TrySetResult(last));
+            }
+        });
+        Probe();
         return completion.Task;
 
-        void Connect(int attempt)
+        void Probe()
         {
-            if (completion.Task.IsCompleted || attempt == Attempts)
+            whileSleeping = null;
+            if (!completion.Task.IsCompleted)
             {
-                completion.TrySetResult(false);
+                ProbeOnce(member.Name.Value, OnProbed);
+            }
+        }
+
+        void OnProbed(HostReading reading)
+        {
+            if (reading.Response != HostResponse.Accepted || stopRepeating.IsCancellationRequested)
+            {
+                completion.TrySetResult(reading);
                 return;
             }
 
-            caller.After(caller.Host.ToSimulationTime(timeout / Attempts), () => Connect(attempt + 1));
-            Network.Send(caller.Host.Name, member.Name.Value, () =>
-            {
-                if (findHost(member.Name.Value) is { IsFrozen: false, IsPoweredOff: false })
-                {
-                    Network.Send(member.Name.Value, caller.Host.Name, () =>
-                        caller.Deliver(() => completion.TrySetResult(true))
-                    );
-                }
-            });
+            whileSleeping = reading;
+            caller.After(caller.Host.ToSimulationTime(HostProbeTiming.Interval), Probe);
         }
     }
 
     public void WarmUp(ImmutableArray<PeerAddress> peers)
     {
         // The simulated network has no connection setup cost, so there is nothing to prepare.
+    }
+
+    private void ProbeOnce(string target, Action<HostReading> onProbed)
+    {
+        var (startedAt, failure, hasEnded) = (Instant.Now(clock), HostResponse.Unreachable, false);
+        Connect(attempt: 0);
+
+        void Connect(int attempt)
+        {
+            if (hasEnded || attempt == HostProbeTiming.Attempts)
+            {
+                End(failure);
+                return;
+            }
+
+            var delay = caller.Host.ToSimulationTime(HostProbeTiming.ProbeTimeout / HostProbeTiming.Attempts);
+            caller.After(delay, () => Connect(attempt + 1));
+            Network.Send(caller.Host.Name, target, () => Respond(isRestPort: attempt % 2 == 0));
+        }
+
+        void Respond(bool isRestPort)
+        {
+            var host = findHost(target);
+            if (host is not { IsFrozen: false, IsPoweredOff: false } || (isRestPort && host.IsRestPortBlocked))
+            {
+                return;
+            }
+
+            var isListening = isRestPort ? findAgent(target) is not null : isServerListening(target);
+            Action receive = isListening ? () => End(HostResponse.Accepted) : () => failure = HostResponse.Refused;
+            Network.Send(target, caller.Host.Name, () => caller.Deliver(receive));
+        }
+
+        void End(HostResponse response)
+        {
+            if (!hasEnded)
+            {
+                hasEnded = true;
+                onProbed(new(response, startedAt));
+            }
+        }
     }
 
     private Task<FailsafeResponse> RequestFailsafePromise(PeerAddress peer, TimeSpan timeout)

@@ -70,6 +70,7 @@ internal sealed class SimNode
             OnCallback = callback => cluster.OnCallback(this, callback),
             FindAgent = name => cluster.Find(name)?.Agent,
             FindHost = name => cluster.Find(name)?.Host,
+            IsServerListening = name => cluster.Find(name)?.Server.Instance is { Postmaster.IsDead: false },
             BootstrapConfig = cluster.Plan.BuildDynamicConfig(),
             GetDirectory = () => server.Directory,
             ReadLocalSettings = () => LocalSettings,

@@ -26,7 +26,11 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
     public bool IsWorking =>
         (IsPromoting || (!HasReplayedLocalWal && !WaitsForRestoreCommand)) && !instance.Backends.IsFrozen;
 
-    private bool WaitsForRestoreCommand => Server.Faults.IsRestoreCommandHung && !Directory.SkipsRecoveryCommands;
+    /// <summary>Whether the agent interrupts a <c>restore_command</c> that hangs.</summary>
+    public bool MaySkipArchive { get; set; }
+
+    private bool WaitsForRestoreCommand =>
+        Server.Faults.IsRestoreCommandHung && !Directory.SkipsRecoveryCommands && !MaySkipArchive;
 
     public void Begin()
     {

@@ -506,6 +506,9 @@ internal sealed class SimPostgresAdapter : IPostgresServer
     public Task<bool> RefreshNameAtSourceAsync(Upstream source, CancellationToken cancellationToken) =>
         Task.FromResult(false);
 
+    public void SetArchiveUse(ArchiveUse use) =>
+        _context.MonitoredInstance?.Startup.MaySkipArchive = use == ArchiveUse.OptionalForPromotion;
+
     public async Task RestoreHistoryAsync(OwnTimelines own, CancellationToken cancellationToken)
     {
         await _context.SwitchToThreadPoolAsync().ConfigureAwait(false);

@@ -83,6 +83,8 @@ internal sealed class ProbeOnlyPostgres(TimeProvider clock) : IServerWal
         return Task.FromResult(StepResult.Ok(TimeSpan.Zero));
     }
 
+    public void SetArchiveUse(ArchiveUse use) { }
+
     public Task RestoreHistoryAsync(OwnTimelines own, CancellationToken cancellationToken) => throw Unexpected();
 
     public Task<bool> RefreshNameAtSourceAsync(Upstream source, CancellationToken cancellationToken) =>

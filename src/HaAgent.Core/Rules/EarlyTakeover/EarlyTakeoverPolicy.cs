@@ -3,6 +3,7 @@ using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Rules.Failsafe;
+using HaAgent.Core.State.EarlyTakeover;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Sync;
 using HaAgent.Model.Cluster;
@@ -101,6 +102,23 @@ internal static class EarlyTakeoverPolicy
         return leader.Name == view.Self
             ? cluster.Members.RemoveAll(member => member.Name == view.Self || !cluster.Sync.Lists(member.Name))
             : [leader];
+    }
+
+    /// <summary>Returns whether a probed member's agent or server still exists; null if that is unknown.</summary>
+    /// <remarks>
+    /// A firewall can refuse new connections to a server that runs, but a server that has exited sends no WAL. The
+    /// leader makes no such exception, because its standby may have seen the end of the replication before it does.
+    /// </remarks>
+    public static bool? IsAlive(NodeView view, NodeName member, HostResponse response)
+    {
+        var upstream = view.State.Server.AppliedConfiguration?.Follow?.Name ?? member;
+        return response switch
+        {
+            HostResponse.Accepted => true,
+            HostResponse.Refused => upstream == member && view.Sql() is { IsStreaming: true },
+            HostResponse.Unreachable => false,
+            _ => null,
+        };
     }
 
     /// <summary>Returns whether this leader may have been replaced, and must turn its clients away.</summary>

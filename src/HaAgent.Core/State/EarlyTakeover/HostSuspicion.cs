@@ -46,7 +46,7 @@ public sealed record HostProbingStopped : NodeEvent;
 /// <summary>A round of probes has ended.</summary>
 /// <param name="Leader">The leader at the start of the round.</param>
 /// <param name="Challenge">The version of the challenge at the start of the round.</param>
-/// <param name="IsReachable">Whether every probed host has responded.</param>
+/// <param name="IsReachable">False if a probed member appears to be lost.</param>
 /// <param name="HasReadDcs">Whether a read of the DCS after the probes has succeeded.</param>
 public sealed record HostsProbed(
     NodeName Leader,

@@ -1,49 +1,67 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
+using HaAgent.Core.State.EarlyTakeover;
+using HaAgent.Linux;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 using HaAgent.Net;
+using HaAgent.Runtime.Ports;
+using static HaAgent.Runtime.EarlyTakeover.HostProbeTiming;
 
 namespace HaAgent.Rest.PeerClient;
 
-/// <summary>Finds out whether the kernel of another member's host responds to TCP.</summary>
-internal static class HostProbe
+/// <summary>Finds out how the kernel of another member's host responds to TCP connections.</summary>
+/// <remarks>
+/// The probes run on one thread and use system calls, because an asynchronous <see cref="Socket"/> wakes several
+/// threads for each connection, which would double the CPU time of an idle agent.
+/// </remarks>
+internal sealed unsafe class HostProbe(Member member, TimeProvider clock)
 {
-    /// <summary>TCP repeats a lost SYN only after a second, so each attempt has a socket of its own.</summary>
-    private const int Attempts = 8;
+    private const int NoSocket = -1;
 
-    private const int TcpQuickAck = 12; // linux/tcp.h
+    private readonly PollFd[] _sockets = new PollFd[Attempts];
+    private readonly HostResponse[] _responses = new HostResponse[Attempts];
 
-    /// <returns>Whether an attempt was accepted or refused within the timeout; null if too few could be made.</returns>
-    public static async Task<bool?> IsAliveAsync(Member member, TimeSpan timeout, TimeProvider clock)
+    /// <inheritdoc cref="IPeers.ProbeHostAsync"/>
+    public static Task<HostReading> RunAsync(Member member, TimeProvider clock, CancellationToken stopRepeating) =>
+        Task.Factory.StartNew(
+            () => new HostProbe(member, clock).Repeat(stopRepeating),
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
+
+    private HostReading Repeat(CancellationToken stopRepeating)
     {
-        // PostgreSQL may fork for a connection, so it comes second. It is needed if a firewall or a full accept queue
-        // drops the connections to the agent.
-        IPEndPoint[] targets =
-        [
-            .. Resolve(member.ApiUrl, defaultPort: 8008),
-            .. Resolve(member.ConnUrl, defaultPort: 5432),
-        ];
-        if (targets is [])
+        Thread.CurrentThread.Name = "host probe";
+        var (targets, resolvedAt) = (ResolveTargets(), Instant.Now(clock));
+        while (true)
         {
-            return null;
-        }
+            var startedAt = Instant.Now(clock);
+            if (startedAt > resolvedAt + SlowInterval)
+            {
+                (targets, resolvedAt) = (ResolveTargets(), startedAt);
+            }
 
-        // Count attempts instead of time, so that a stall of this process does not look like a lost host.
-        var response = new TaskCompletionSource();
-        using var cancellation = new CancellationTokenSource();
-        var attempts = new List<Task<bool>>();
-        while (attempts.Count < Attempts && !response.Task.IsCompleted)
-        {
-            attempts.Add(TryConnectAsync(targets[attempts.Count % targets.Length], response, cancellation.Token));
-            await response
-                .Task.WaitAsync(timeout / Attempts, clock)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var response = targets is [] ? HostResponse.Unknown : Probe(targets);
+            if (response != HostResponse.Accepted || stopRepeating.WaitHandle.WaitOne(Interval))
+            {
+                return new(response, startedAt);
+            }
         }
+    }
 
-        await cancellation.CancelAsync().ConfigureAwait(false);
-        var made = (await Task.WhenAll(attempts).ConfigureAwait(false)).Count(wasMade => wasMade);
-        return response.Task.IsCompleted || made >= Attempts / 2 ? response.Task.IsCompleted : null;
+    /// <remarks>
+    /// PostgreSQL may fork for a connection, so it comes second. The ports alternate, so that both are tried even if a
+    /// name has many addresses.
+    /// </remarks>
+    private SocketAddress[] ResolveTargets()
+    {
+        var agent = Resolve(member.ApiUrl, defaultPort: 8008).Index();
+        var server = Resolve(member.ConnUrl, defaultPort: 5432).Index();
+        return [.. agent.Concat(server).OrderBy(target => target.Index).Select(target => target.Item.Serialize())];
     }
 
     private static IEnumerable<IPEndPoint> Resolve(string? url, int defaultPort) =>
@@ -51,45 +69,113 @@ internal static class HostProbe
             ? HostResolver.Shared.Prefetch(host).LastGood.Select(address => new IPEndPoint(address, port))
             : [];
 
-    /// <returns>False after a local error, such as a lack of file descriptors or of an IPv6 address.</returns>
-    private static async Task<bool> TryConnectAsync(
-        IPEndPoint target,
-        TaskCompletionSource response,
-        CancellationToken cancellationToken
-    )
+    private HostResponse Probe(SocketAddress[] targets)
     {
-        try
+        // Count attempts instead of time, so that a stall of this process does not look like a lost host. Refusals do
+        // not shorten the probe, because its duration is the time that the other members have to answer a challenge.
+        var (count, isAccepted) = (0, false);
+        for (; count < Attempts && !isAccepted; count++)
         {
-            using var socket = new Socket(target.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-
-            // Like HAProxy's TCP check, send a reset instead of the last packet of the handshake. The other kernel then
-            // wakes no process.
-            socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, TcpQuickAck, BitConverter.GetBytes(0));
-            socket.LingerState = new LingerOption(enable: true, seconds: 0);
-            await socket.ConnectAsync(target, cancellationToken).ConfigureAwait(false);
-            response.TrySetResult();
-        }
-        catch (SocketException e)
-            when (e.SocketErrorCode is SocketError.ConnectionRefused or SocketError.ConnectionReset)
-        {
-            response.TrySetResult();
-        }
-        catch (SocketException e)
-        {
-            return MeansUnreachable(e.SocketErrorCode);
-        }
-        catch (OperationCanceledException)
-        {
-            // The host has not responded to this attempt.
+            Connect(count, targets[count % targets.Length]);
+            isAccepted = WaitForAcceptance(count + 1);
         }
 
-        return true;
+        for (var attempt = 0; attempt < count; attempt++)
+        {
+            Close(attempt);
+        }
+
+        if (isAccepted)
+        {
+            return HostResponse.Accepted;
+        }
+
+        if (_responses.Count(response => response != HostResponse.Unknown) < Attempts / 2)
+        {
+            return HostResponse.Unknown;
+        }
+
+        return _responses.Contains(HostResponse.Refused) ? HostResponse.Refused : HostResponse.Unreachable;
     }
 
-    private static bool MeansUnreachable(SocketError error) =>
-        error
-            is SocketError.HostUnreachable
-                or SocketError.HostDown
-                or SocketError.NetworkUnreachable
-                or SocketError.OperationAborted;
+    private void Connect(int attempt, SocketAddress target)
+    {
+        var family = target.Family == AddressFamily.InterNetwork ? Libc.AF_INET : Libc.AF_INET6;
+        var socket = Libc.socket(family, Libc.SOCK_STREAM | Libc.O_NONBLOCK | Libc.O_CLOEXEC, Libc.IPPROTO_TCP);
+        _sockets[attempt] = new PollFd { Descriptor = socket, Events = Libc.POLLOUT };
+        if (socket == NoSocket)
+        {
+            _responses[attempt] = HostResponse.Unknown;
+            return;
+        }
+
+        // Like HAProxy's TCP check, send a reset instead of the last packet of the handshake. The other kernel then
+        // wakes no process.
+        var quickAck = 0;
+        var lingerForZeroSeconds = stackalloc int[] { 1, 0 };
+        _ = Libc.setsockopt(socket, Libc.IPPROTO_TCP, Libc.TCP_QUICKACK, &quickAck, sizeof(int));
+        _ = Libc.setsockopt(socket, Libc.SOL_SOCKET, Libc.SO_LINGER, lingerForZeroSeconds, 2 * sizeof(int));
+
+        var error = Libc.connect(socket, target.Buffer.Span, target.Size) == 0 ? 0 : Marshal.GetLastPInvokeError();
+        _responses[attempt] = Classify(error);
+        if (error is not (0 or Libc.EINPROGRESS))
+        {
+            Close(attempt);
+        }
+    }
+
+    /// <summary>Returns whether one of the first attempts is accepted before the next one is due.</summary>
+    private bool WaitForAcceptance(int count)
+    {
+        var remaining = ProbeTimeout / Attempts;
+        var deadline = Instant.Now(clock) + remaining;
+        for (; remaining > TimeSpan.Zero; remaining = deadline - Instant.Now(clock))
+        {
+            fixed (PollFd* sockets = _sockets)
+            {
+                _ = Libc.poll(sockets, (nuint)count, (int)Math.Ceiling(remaining.TotalMilliseconds));
+            }
+
+            for (var attempt = 0; attempt < count; attempt++)
+            {
+                if (_sockets[attempt].ReturnedEvents != 0)
+                {
+                    Complete(attempt);
+                }
+
+                if (_responses[attempt] == HostResponse.Accepted)
+                {
+                    return true;
+                }
+            }
+        }
+
+        return false;
+    }
+
+    private void Complete(int attempt)
+    {
+        var (socket, size) = (_sockets[attempt].Descriptor, sizeof(int));
+        var isRead = Libc.getsockopt(socket, Libc.SOL_SOCKET, Libc.SO_ERROR, out var error, ref size) == 0;
+        _responses[attempt] = isRead ? Classify(error) : HostResponse.Unknown;
+        Close(attempt);
+    }
+
+    private void Close(int attempt)
+    {
+        if (_sockets[attempt].Descriptor != NoSocket)
+        {
+            _ = Libc.close(_sockets[attempt].Descriptor);
+            _sockets[attempt] = new PollFd { Descriptor = NoSocket };
+        }
+    }
+
+    private static HostResponse Classify(int error) =>
+        error switch
+        {
+            0 or Libc.ECONNRESET => HostResponse.Accepted,
+            Libc.ECONNREFUSED => HostResponse.Refused,
+            Libc.EINPROGRESS or Libc.EHOSTUNREACH or Libc.EHOSTDOWN or Libc.ENETUNREACH => HostResponse.Unreachable,
+            _ => HostResponse.Unknown, // A local error, such as the lack of an IPv6 address.
+        };
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using HaAgent.Client.Requests;
 using HaAgent.Configuration.Options;
+using HaAgent.Core.State.EarlyTakeover;
 using HaAgent.Core.State.Election;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
@@ -46,8 +47,8 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     /// <summary>Sets the credentials and certificates for later requests.</summary>
     public void ApplyOptions(CtlOptions settings) => _client.ApplyOptions(settings);
 
-    public Task<bool?> IsHostAliveAsync(Member member, TimeSpan timeout) =>
-        HostProbe.IsAliveAsync(member, timeout, _clock);
+    public Task<HostReading> ProbeHostAsync(Member member, CancellationToken stopRepeating) =>
+        HostProbe.RunAsync(member, _clock, stopRepeating);
 
     /// <summary>Requests a member's status document, as an election would. Network errors are not thrown.</summary>
     public Task<MemberReply> GetStatusAsync(Member member, TimeSpan timeout) =>

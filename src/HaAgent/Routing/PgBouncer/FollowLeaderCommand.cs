@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using System.Threading.Channels;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
+using HaAgent.Core.State.EarlyTakeover;
 using HaAgent.Dcs;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Features;
@@ -140,10 +141,7 @@ internal static class FollowLeaderCommand
                 leader = current;
             }
 
-            if (
-                leader is { IsReadyForTakeover: true }
-                && await HostProbe.IsAliveAsync(leader, HostProbeTiming.ProbeTimeout, Clock) == false
-            )
+            if (leader is { IsReadyForTakeover: true } && await IsLostAsync(leader))
             {
                 await takeover.RefreshAsync(context.Now + HostProbeTiming.DcsTimeout, cancellationToken);
             }
@@ -158,6 +156,12 @@ internal static class FollowLeaderCommand
             var interval = mayBeDeposedSoon ? HostProbeTiming.Interval : HostProbeTiming.SlowInterval;
             await Task.Delay(interval, Clock, cancellationToken);
         }
+    }
+
+    private static async Task<bool> IsLostAsync(Member leader)
+    {
+        var reading = await HostProbe.RunAsync(leader, Clock, stopRepeating: new CancellationToken(canceled: true));
+        return reading.Response is HostResponse.Refused or HostResponse.Unreachable;
     }
 
     private static async Task WarnIfNoLeaderAsync(PoolerContext context, FollowerOptions options)

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using HaAgent.Core.State.EarlyTakeover;
 using HaAgent.Model.Cluster;
 using HaAgent.Rest.PeerClient;
 
@@ -21,12 +22,45 @@ public sealed class HostProbeTests
         Assert.False(leavesConnection && elapsed < TimeSpan.FromMilliseconds(180));
     }
 
+    [Theory]
+    [InlineData(true, false, HostResponse.Accepted)]
+    [InlineData(false, true, HostResponse.Accepted)]
+    [InlineData(false, false, HostResponse.Refused)]
+    public async Task ReportsARefusal_OnlyIfNeitherPortAccepts(bool hasAgent, bool hasServer, HostResponse expected)
+    {
+        using var agent = Bind(hasAgent);
+        using var server = Bind(hasServer);
+        var member = new Member
+        {
+            Name = new("b"),
+            ApiUrl = $"http://{agent.LocalEndPoint}/patroni",
+            ConnUrl = $"postgres://{server.LocalEndPoint}/postgres",
+        };
+
+        Assert.Equal(expected, await ProbeOnceAsync(member));
+    }
+
+    private static Socket Bind(bool listens)
+    {
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        if (listens)
+        {
+            socket.Listen();
+        }
+
+        return socket;
+    }
+
+    private static async Task<HostResponse> ProbeOnceAsync(Member member) =>
+        (await HostProbe.RunAsync(member, TimeProvider.System, new CancellationToken(canceled: true))).Response;
+
     private static async Task<bool> LeavesConnectionAsync()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         var member = new Member { Name = new("b"), ApiUrl = $"http://{listener.LocalEndpoint}/patroni" };
-        Assert.True(await HostProbe.IsAliveAsync(member, TimeSpan.FromMinutes(1), TimeProvider.System));
+        Assert.Equal(HostResponse.Accepted, await ProbeOnceAsync(member));
         return listener.Pending();
     }
 }

@@ -1,0 +1,46 @@
+using HaAgent.Core.Node;
+using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Server;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+
+namespace HaAgent.Core.Rules.EarlyTakeover;
+
+/// <summary>Decides when a standby may do without an archive that hangs.</summary>
+/// <remarks>See docs/adr/0101-hung-archive.md.</remarks>
+internal static class ArchivePolicy
+{
+    public static ArchiveUse GetUse(NodeView view)
+    {
+        // A server that is still starting may need the archive to become consistent.
+        var readsArchive = view.Sql() is { InRecovery: true, RestoreCommand: not null };
+        var hasTakenOver = view.HasLeaderKey() && view.State.Leadership.Origin == LockOrigin.EarlyTakeover;
+        if (hasTakenOver && EarlyTakeoverPolicy.IsRequiredStandby(view))
+        {
+            return readsArchive || view.Job is { Spec: JobSpec.Promote }
+                ? ArchiveUse.OptionalForPromotion
+                : ArchiveUse.Required;
+        }
+
+        var mayStream = view.HasOtherLeader() && view.Settings is { Standby: null, Tags.NoStream: false };
+        if (!readsArchive || !mayStream || view.IsPaused())
+        {
+            return ArchiveUse.Required;
+        }
+
+        if (IsChangingTimeline(view))
+        {
+            return ArchiveUse.OptionalForFollowing;
+        }
+
+        return view.Settings.EarlyTakeover == EarlyTakeoverMode.On && view.Sql() is { IsStreaming: true }
+            ? ArchiveUse.Measured
+            : ArchiveUse.Required;
+    }
+
+    /// <remarks>The highest ID is that of a promotion in progress, unless the leader is already a primary.</remarks>
+    private static bool IsChangingTimeline(NodeView view) =>
+        view.Cluster?.LeaderMember is { HasPrimaryRole: true } leader
+            ? view.Timeline() < leader.Timeline
+            : view.Timeline() < view.Cluster?.HighestTimeline;
+}
