@@ -369,10 +369,11 @@ internal static class BuildCommandLine
         var takeover = CreateVerbWithArguments(
             "takeover",
             """
-            Measure the write gap of an early takeover on each client path, and that of Patroni. Needs root.
+            Measure the worst client's write gap for each failure and route, and that of Patroni. Needs root.
               --ours       omit Patroni
+              --patroni    omit HaAgent
               --rounds N   measure each case N times instead of 10
-              --only TEXT  measure only the cases whose name contains TEXT: follower, leader, strict or rest
+              --only LIST  measure some of: primary,etcd-leader,strict,archive,killed,standby,hung,witness,rest
               --bin DIR    measure the programs in DIR instead of artifacts/publish
             """
         );

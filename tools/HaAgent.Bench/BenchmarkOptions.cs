@@ -25,7 +25,7 @@ internal sealed record BenchmarkOptions(string Benchmark)
         Usage: ./build.sh bench failover [--ours] [--rounds N] [--only TEXT] [--bin DIR] [--baseline DIR] [--dcs LIST]
                ./build.sh bench footprint [--ours] [--at-rest] [--minutes N] [--bin DIR] [--dcs NAME]
                ./build.sh bench clients [--ours] [--rounds N] [--only TEXT] [--bin DIR] [--dcs NAME]
-               ./build.sh bench takeover [--ours] [--rounds N] [--only TEXT] [--bin DIR]
+               ./build.sh bench takeover [--ours | --patroni] [--rounds N] [--only LIST] [--bin DIR]
                ./build.sh bench pooler [--rounds N] [--bin DIR] [--baseline DIR]
                ./build.sh bench size [--rounds N] [--only TEXT] [--bin DIR] [--dcs NAME]
                ./build.sh bench fleet [--clusters N] [--bin DIR]
@@ -33,9 +33,11 @@ internal sealed record BenchmarkOptions(string Benchmark)
                ./build.sh soak compare [--plans N] [--first-seed N] [--seed N]... [--parallel N] [--list]
                                        [--bin DIR] [--dcs NAME]
           --ours       Measure only HaAgent, without Patroni and the plain script.
+          --patroni    Measure only Patroni.
           --rounds N   Measure each case N times (failover: 5; clients: 10, and 50 for HaAgent with PgBouncer).
           --only TEXT  Measure only the cases whose name contains TEXT: crash, "lost host", pgbouncer, floating, ...
           --only NAME  Run only one operation: rollout, typo, upgrade-10, upgrade-100 or restore.
+          --only LIST  Measure some of: primary,etcd-leader,strict,archive,killed,standby,hung,witness,rest.
           --at-rest    Measure only the idle clusters, with the default settings and with those of the tutorial.
           --minutes N  Measure for N minutes each while idle, with health checks, and with writes (default 2).
           --bin DIR    Measure the haagent and haagentctl executables in DIR.
@@ -46,6 +48,9 @@ internal sealed record BenchmarkOptions(string Benchmark)
 
     /// <summary>Whether to measure only HaAgent.</summary>
     public bool SkipPatroni { get; private init; }
+
+    /// <summary>Whether to measure only Patroni.</summary>
+    public bool SkipHaAgent { get; private init; }
 
     /// <summary>How long the footprint benchmark measures the idle clusters.</summary>
     public TimeSpan IdleTime { get; private init; } = TimeSpan.FromMinutes(2);
@@ -112,6 +117,7 @@ internal sealed record BenchmarkOptions(string Benchmark)
         {
             [] => this,
             ["--ours", .. var rest] when Benchmark != Compare => (this with { SkipPatroni = true }).With(rest),
+            ["--patroni", .. var rest] when Benchmark == Takeover => (this with { SkipHaAgent = true }).With(rest),
             ["--at-rest", .. var rest] when Benchmark == Footprint => (this with { IsAtRestOnly = true }).With(rest),
             ["--minutes", var text, .. var rest] when Benchmark == Footprint && ParseCount(text) is { } minutes => (
                 this with

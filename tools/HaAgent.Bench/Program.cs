@@ -38,8 +38,14 @@ return await ConsoleRunner.RunAsync(async cancellationToken =>
     var haAgent = await MeasuredAgent.FindHaAgentAsync();
     var patroni = options.SkipPatroni ? null : await MeasuredAgent.FindPatroniAsync().WaitAsync(cancellationToken);
     var baseline = options.BaselineDirectory is { } other ? await MeasuredAgent.FindBaselineAsync(other) : null;
-    var products = new[] { haAgent, baseline, patroni }.OfType<MeasuredAgent>();
+    var products = new[] { options.SkipHaAgent ? null : haAgent, baseline, patroni }.OfType<MeasuredAgent>();
     MeasuredAgent[] agents = [.. options.DcsKinds.SelectMany(_ => products, (dcs, agent) => agent with { Dcs = dcs })];
+    if (agents is [])
+    {
+        await Console.Error.WriteLineAsync("There is no agent to measure.");
+        return 1;
+    }
+
     if (options.Benchmark == BenchmarkOptions.Compare)
     {
         return agents is [var ours, var theirs]
@@ -83,10 +89,17 @@ return await ConsoleRunner.RunAsync(async cancellationToken =>
 
     var file = Path.Combine(
         Directory.CreateDirectory(Path.Combine(repository, "artifacts")).FullName,
-        string.Create(CultureInfo.InvariantCulture, $"{options.Benchmark}-{DateTime.UtcNow:yyyyMMdd-HHmmss}.md")
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{options.Benchmark}-{DateTime.UtcNow:yyyyMMdd-HHmmss}-{Environment.ProcessId}.md"
+        )
     );
     await File.WriteAllTextAsync(file, report.ToMarkdown(), cancellationToken);
-    BenchmarkChart.Update(Path.GetDirectoryName(file)!, report.Chart);
+    if (report.Chart.Count > 0)
+    {
+        BenchmarkChart.Update(Path.GetDirectoryName(file)!, report.Chart);
+    }
+
     Console.WriteLine($"\nSaved as Markdown: {Path.GetRelativePath(repository, file)}");
     return report.HasFailedChecks ? 1 : 0;
 });

@@ -1,5 +1,7 @@
 using System.Data;
+using System.Diagnostics;
 using System.Globalization;
+using HaAgent.Testing.Postgres;
 using Npgsql;
 
 namespace HaAgent.Testing.Cluster;
@@ -61,6 +63,23 @@ public sealed class WriterClient : IAsyncDisposable
     {
         var writer = new WriterClient(interval, waitsForPromotion: true, sessionLifetime) { _lastId = idOffset };
         writer._writeLoop = Task.WhenAll(targets.Select(target => Task.Run(() => writer.WriteAsync([target]))));
+        return writer;
+    }
+
+    /// <summary>Starts writing with psql, which is started again after each error.</summary>
+    /// <param name="conninfo">A libpq connection string. Unlike Npgsql, libpq has <c>tcp_user_timeout</c>.</param>
+    public static WriterClient StartPsql(string conninfo, string password, TimeSpan interval, long idOffset)
+    {
+        var psql = Path.Join(PostgresInstallation.BinDirectory, "psql");
+        var command = new ProcessStartInfo(psql, ["-X", "--set=ON_ERROR_STOP=1", conninfo])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            Environment = { ["PGPASSWORD"] = password },
+        };
+        var writer = new WriterClient(interval, waitsForPromotion: false) { _lastId = idOffset };
+        writer._writeLoop = Task.Run(() => writer.WriteWithPsqlAsync(command));
         return writer;
     }
 
@@ -234,6 +253,34 @@ public sealed class WriterClient : IAsyncDisposable
                 return;
             }
             catch (Exception e) when (e is NpgsqlException or TimeoutException or IOException)
+            {
+                await RecordFailureAndDelayAsync(e);
+            }
+        }
+    }
+
+    private async Task WriteWithPsqlAsync(ProcessStartInfo command)
+    {
+        while (!_stop.IsCancellationRequested)
+        {
+            using var psql = Process.Start(command)!; // It is null only with UseShellExecute.
+            await using var kill = _stop.Token.Register(psql.Kill);
+            try
+            {
+                while (true)
+                {
+                    var (id, sentAt) = (Interlocked.Increment(ref _lastId), Clock.GetTimestamp());
+                    await psql.StandardInput.WriteLineAsync($"INSERT INTO {Table} (id) VALUES ({id});");
+                    if (await psql.StandardOutput.ReadLineAsync() != "INSERT 0 1")
+                    {
+                        throw new IOException(await psql.StandardError.ReadToEndAsync());
+                    }
+
+                    RecordRow(new AcknowledgedRow(id, sentAt, Clock.GetTimestamp()));
+                    await Task.Delay(_interval, Clock);
+                }
+            }
+            catch (IOException e)
             {
                 await RecordFailureAndDelayAsync(e);
             }

@@ -35,7 +35,8 @@ public sealed class TakeoverFixture : IAsyncDisposable
     /// <summary>Starts etcd and writes the configuration files. No agent is started.</summary>
     public static async Task<TakeoverFixture> PrepareAsync(ClusterOptions options)
     {
-        var names = options.Names.Take(options.Nodes).ToList();
+        // With two nodes, the third host is a witness that runs only etcd.
+        var names = options.Names.Take(Math.Max(3, options.Nodes)).ToList();
         var network = await TestNetwork.CreateAsync(names);
         try
         {
@@ -115,6 +116,21 @@ public sealed class TakeoverFixture : IAsyncDisposable
     /// <summary>Starts a client with a session on each node. A standby does not log the rejected writes.</summary>
     public WriterClient StartWriter(params IEnumerable<TestNode> nodes) =>
         StartWriter(nodes.Select(node => $"{node.ConnectionString};Options=-c log_min_messages=log"));
+
+    /// <summary>Starts psql as the superuser, with a libpq connection string. The fixture disposes it.</summary>
+    public WriterClient StartPsql(string conninfo)
+    {
+        var password = Cluster.Nodes[0].Configuration.SuperuserPassword;
+        _writers.Add(
+            WriterClient.StartPsql(
+                $"{conninfo} user={AgentConfiguration.Superuser}",
+                password,
+                WriteInterval,
+                ++_writerCount << 32
+            )
+        );
+        return _writers[^1];
+    }
 
     /// <summary>Stops all clients, and returns the number of their acknowledged rows that the node lacks.</summary>
     public async Task<int> StopWritersAndCountLostRowsAsync(TestNode node)

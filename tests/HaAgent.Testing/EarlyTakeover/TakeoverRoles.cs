@@ -3,9 +3,9 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.Testing.EarlyTakeover;
 
-/// <summary>The members of a healthy three-node cluster in synchronous mode.</summary>
+/// <summary>The members of a healthy cluster in synchronous mode.</summary>
 /// <param name="Standby">The synchronous standby.</param>
-/// <param name="Replica">The asynchronous standby.</param>
+/// <param name="Replica">The asynchronous standby, or the synchronous one if there is no other.</param>
 public sealed record TakeoverRoles(TestNode Leader, TestNode Standby, TestNode Replica)
 {
     /// <summary>Waits until both standbys stream, and the leader and one of them are ready for a takeover.</summary>
@@ -25,7 +25,7 @@ public sealed record TakeoverRoles(TestNode Leader, TestNode Standby, TestNode R
             return null;
         }
 
-        var replica = cluster.Nodes.Except([leader, standby]).Single();
+        var replica = cluster.Nodes.Except([leader, standby]).SingleOrDefault(standby);
         var areReady = await IsReadyAsync(cluster, leader) && await IsReadyAsync(cluster, standby);
         if (!areReady || await replica.Rest.CheckHealthAsync("/replica") != 200)
         {

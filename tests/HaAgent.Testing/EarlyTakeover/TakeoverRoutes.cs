@@ -21,6 +21,9 @@ public sealed class TakeoverRoutes(TakeoverFixture fixture) : IAsyncDisposable
 
     private TestCluster Cluster => fixture.Cluster;
 
+    /// <summary>All poolers, after <see cref="StartAsync"/>.</summary>
+    public IReadOnlyList<PgBouncerServer> Poolers => [.. _memberPoolers, _separatePooler!];
+
     /// <summary>Starts the proxies and adds them to the configuration. The agents must not have been started.</summary>
     public async Task StartAsync()
     {
@@ -30,25 +33,27 @@ public sealed class TakeoverRoutes(TakeoverFixture fixture) : IAsyncDisposable
             Cluster.Nodes[0].Configuration.SuperuserPassword,
             TcpTimeouts
         );
-        _follower = _separatePooler.StartFollower(Cluster);
+        var isPatroni = Cluster.Nodes[0].AgentProgram is not null;
+        _follower = isPatroni ? null : _separatePooler.StartFollower(Cluster);
         fixture.Configure("haagent.haproxy.sockets", new JsonArray(_haproxy.SocketPath));
         fixture.Configure(
             "haagent.haproxy.backends",
             new JsonObject { ["write"] = "/primary", ["pooled"] = "/primary" }
         );
 
-        // The sessions to a pooler must survive a switchover, so its backend lacks on-marked-down.
+        // The sessions to a pooler must survive a switchover, so its backend lacks on-marked-down. With Patroni,
+        // nothing else would close the sessions to a lost host.
+        const string ClosingChecks = $"{Checks} on-marked-down shutdown-sessions";
         await _haproxy.StartAsync(
             _haproxy.GlobalSection
+                + HaProxyInstance.FormatListener("write", _haproxy.WritePort, "/primary", ClosingChecks, Cluster.Nodes)
                 + HaProxyInstance.FormatListener(
-                    "write",
-                    _haproxy.WritePort,
+                    "pooled",
+                    _haproxy.ReadPort,
                     "/primary",
-                    $"{Checks} on-marked-down shutdown-sessions",
-                    Cluster.Nodes
-                )
-                + HaProxyInstance.FormatListener("pooled", _haproxy.ReadPort, "/primary", Checks, Cluster.Nodes, node =>
-                    GetPooler(node).Port
+                    isPatroni ? ClosingChecks : Checks,
+                    Cluster.Nodes,
+                    node => GetPooler(node).Port
                 )
         );
     }
@@ -65,8 +70,8 @@ public sealed class TakeoverRoutes(TakeoverFixture fixture) : IAsyncDisposable
         var node = survivor.Configuration;
         return
         [
-            ("PgBouncer on a standby's host", Build(node.Address, GetPooler(survivor).Port, Pooled)),
-            ("PgBouncer with --follow-leader", Build(Loopback, _separatePooler!.Port, Pooled)),
+            ("PgBouncer on a surviving host", Build(node.Address, GetPooler(survivor).Port, Pooled)),
+            ("PgBouncer beside the client", Build(Loopback, _separatePooler!.Port, Pooled)),
             ("HAProxy", Build(Loopback, _haproxy.WritePort)),
             ("HAProxy to the primary's PgBouncer", Build(Loopback, _haproxy.ReadPort, Pooled)),
             ("Floating IP address", Build(fixture.Network.FloatingAddress, node.PostgresPort)),

@@ -104,7 +104,7 @@ internal sealed class PoolerFailoverBenchmark(int rounds, CancellationToken canc
         var (committed, failed) = (attempts[true], attempts[false]);
         var resumedAt = committed.Where(attempt => attempt.StartedAt > faultAt).Min(attempt => attempt.EndedAt);
         Console.WriteLine(
-            $"Writes resumed after {Stopwatch.GetElapsedTime(faultAt, resumedAt).TotalSeconds:0.00} s. Errors: {string.Join(", ", failed.CountBy(attempt => attempt.Error!))}"
+            $"The first client wrote again after {Stopwatch.GetElapsedTime(faultAt, resumedAt).TotalSeconds:0.00} s. Errors: {string.Join(", ", failed.CountBy(attempt => attempt.Error!))}"
         );
         leader = await cluster.WaitForLeaderAsync(ClientRun.WaitTimeout);
         var stored = await leader.QueryAsync($"SELECT string_agg(id::text, ',') FROM {WriterClient.Table}");

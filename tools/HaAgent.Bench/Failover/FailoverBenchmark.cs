@@ -167,7 +167,7 @@ internal sealed class FailoverBenchmark(
         [
             $"{string.Join(" and ", agents.Select(agent => agent.Name).Distinct())}, PostgreSQL {PostgresInstallation.Major}, rounds per case: {rounds}. Each cluster has three nodes and one etcd member, or one Consul server and three client agents, all on one machine with {Environment.ProcessorCount} CPUs.",
             "Replication is asynchronous unless the row names another mode.",
-            $"The write gap is the longest time between two acknowledged commits. The client tries each server directly, every {FailoverCluster.WriteInterval.Milliseconds} ms.",
+            $"The write gap is the longest time between two acknowledged commits. The client tries each server directly, every {FailoverCluster.WriteInterval.Milliseconds} ms. This is a lower bound without client timeouts; bench takeover measures the worst client.",
             "Rejoin: from the beginning of the write gap until both standbys stream from the new primary.",
             .. cases.Select(c => c.Workload.Description).Distinct(),
             "Crash: SIGKILL to the postmaster. Patroni has primary_start_timeout=0, so that it fails over too.",
