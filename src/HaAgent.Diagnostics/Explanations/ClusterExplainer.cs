@@ -11,29 +11,26 @@ public static class ClusterExplainer
 {
     public static ClusterExplanation Explain(ClusterSurvey survey)
     {
-        var forecasts = ElectionForecast.AfterLeaderLoss(survey);
-        var successors = forecasts.RemoveAll(forecast => forecast.Verdict != MemberVerdict.Successor);
+        var forecast = FailoverForecast.Predict(survey);
+        var successors = forecast.Successors;
         var leader = survey.Cluster.LeaderName;
-        var outcome = successors.IsEmpty
-            ? DescribeNoSuccessor(forecasts)
-            : $"{DescribeSuccessors(survey, successors)}. {DescribeLoss(survey, successors)}";
         var (summary, premise) = DescribeLeader(survey);
         return new ClusterExplanation
         {
             Summary = summary,
-            Forecast = $"{premise}, {outcome}",
-            EarlyTakeover = EarlyTakeoverForecast.Describe(survey),
+            Forecast = $"{premise}, {DescribeOutcome(survey, forecast)}",
+            EarlyTakeover = EarlyTakeoverForecast.Describe(survey, forecast),
             Health = ClusterFindings.Assess(survey),
             Operations = [.. survey.Cluster.Operations.Describe()],
             Sites = SiteForecast.Predict(survey),
             Leader = leader.IsNone ? null : leader.Value,
             Successors = [.. successors.Select(successor => successor.Name.Value)],
             BytesAtRisk = GetBytesAtRisk(survey, successors),
-            AreCommitsProtected = !successors.IsEmpty && successors.All(successor => successor.HasAllCommits),
+            AreCommitsProtected = forecast.AreCommitsProtected,
             Members =
             [
                 .. survey.Names.Select(name =>
-                    ExplainMember(survey, name, forecasts.FirstOrDefault(forecast => forecast.Name == name))
+                    ExplainMember(survey, name, forecast.Candidates.FirstOrDefault(candidate => candidate.Name == name))
                 ),
             ],
         };
@@ -128,27 +125,20 @@ public static class ClusterExplainer
             var leader => ($"{leader} is the {DescribeLeadership(survey)}.", $"If {leader} failed now"),
         };
 
-    private static string DescribeNoSuccessor(ImmutableArray<CandidateForecast> forecasts)
+    private static string DescribeOutcome(ClusterSurvey survey, FailoverForecast forecast)
     {
-        if (forecasts.IsEmpty)
+        if (forecast.Successors is [_, ..] successors)
         {
-            return "no member would be promoted, because there is no other member.";
+            var caveat =
+                forecast.Quorum == QuorumOutcome.Unknown ? " Whether the DCS would keep its quorum is unknown." : "";
+            return $"{DescribeSuccessors(survey, successors)}. {DescribeLoss(survey, successors)}{caveat}";
         }
 
-        var subject = forecasts.Any(forecast => forecast.Verdict == MemberVerdict.Unknown)
-            ? "no member that responded"
-            : "no member";
-        return $"{subject} would be promoted ({DescribeObstacles(forecasts)}).";
+        var subject = forecast.MayHaveUnknownSuccessor ? "no member that responded" : "no member";
+        return forecast.DescribeObstacles() is { } obstacles
+            ? $"{subject} would be promoted ({obstacles})."
+            : "no member would be promoted, because there is no other member.";
     }
-
-    /// <summary>Lists the first failed condition of each member. None of them may be a successor.</summary>
-    internal static string DescribeObstacles(IEnumerable<CandidateForecast> forecasts) =>
-        string.Join(
-            "; ",
-            forecasts.Select(forecast =>
-                $"{forecast.Name}: {forecast.FailedConditions[0].Condition}: {forecast.FailedConditions[0].Actual}"
-            )
-        );
 
     private static string DescribeLeadership(ClusterSurvey survey) =>
         (survey.Settings.Standby, survey.Settings.Sync.Mode) switch

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Text.Json;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Doctor;
@@ -32,13 +31,14 @@ public static class ClusterFindings
             return CheckDcsRecords(survey).Prepend(finding);
         }
 
+        var failover = FailoverForecast.Predict(survey);
         IEnumerable<Finding> findings =
         [
             .. survey.Names.SelectMany(name => MemberFindings.Find(survey, name)),
             .. CheckDcsRecords(survey),
             .. CheckLeader(survey),
-            .. CheckFailover(survey),
-            .. EarlyTakeoverForecast.Find(survey),
+            .. CheckFailover(survey, failover),
+            .. EarlyTakeoverForecast.Find(survey, failover),
             .. SiteForecast.Find(survey),
             .. CheckPendingRestart(survey),
             .. CheckVersions(survey),
@@ -220,7 +220,7 @@ public static class ClusterFindings
             );
     }
 
-    private static IEnumerable<Finding> CheckFailover(ClusterSurvey survey)
+    private static IEnumerable<Finding> CheckFailover(ClusterSurvey survey, FailoverForecast failover)
     {
         var commands = survey.GetCommands(NodeName.None);
         if (survey.IsBootstrapping)
@@ -252,9 +252,8 @@ public static class ClusterFindings
             ];
         }
 
-        var forecasts = ElectionForecast.AfterLeaderLoss(survey);
         var faulty =
-            from forecast in forecasts
+            from forecast in failover.Candidates
             where !forecast.Faults.IsEmpty && !forecast.Faults.Any(fault => fault.Kind == ConditionKind.NoFailoverTag)
             let finding = FindingCatalog.NotCandidate.Warning(
                 "the member cannot be promoted",
@@ -263,20 +262,27 @@ public static class ClusterFindings
                 survey.GetCommands(forecast.Name).Why()
             )
             select finding.About(forecast.Name.Value);
-        return faulty.Append(CheckSuccessor(survey, forecasts));
+        return faulty.Append(CheckSuccessor(survey, failover));
     }
 
-    private static Finding CheckSuccessor(ClusterSurvey survey, ImmutableArray<CandidateForecast> forecasts)
+    private static Finding CheckSuccessor(ClusterSurvey survey, FailoverForecast failover)
     {
-        var successors = forecasts.RemoveAll(forecast => forecast.Verdict != MemberVerdict.Successor);
+        if (failover.Quorum == QuorumOutcome.Lost && IsSmallDcsTheOnlyObstacle(survey))
+        {
+            return FindingCatalog.DcsNoRedundancy.Warning(
+                $"no member would be promoted, because {FailoverForecast.QuorumLoss}",
+                "Run the DCS on three or five hosts.",
+                survey.GetCommands(NodeName.None).Why()
+            );
+        }
+
+        var successors = failover.Successors;
         if (successors.IsEmpty)
         {
             return FindingCatalog.NoFailoverCandidate.Create(
-                forecasts.Any(forecast => forecast.Verdict == MemberVerdict.Unknown)
-                    ? Severity.Unknown
-                    : Severity.Critical,
+                failover.MayHaveUnknownSuccessor ? Severity.Unknown : Severity.Critical,
                 "no member would be promoted",
-                forecasts.IsEmpty ? "all other members are down" : ClusterExplainer.DescribeObstacles(forecasts),
+                failover.DescribeObstacles() ?? "all other members are down",
                 "See each condition that the members fail.",
                 survey.GetCommands(NodeName.None).Why()
             );
@@ -296,14 +302,20 @@ public static class ClusterFindings
         var loss = ClusterExplainer.GetBytesAtRisk(survey, successors) switch
         {
             _ when survey.Settings.Standby is not null => "follow the remote primary",
-            _ when successors.All(successor => successor.HasAllCommits) => "lose no acknowledged commit",
+            _ when failover.AreCommitsProtected => "lose no acknowledged commit",
             { } bytes => $"could lose the latest commits (asynchronous, {FormatBytes(bytes)} behind)",
             null => "could lose the latest commits (asynchronous)",
         };
+        var caveat = failover.Quorum == QuorumOutcome.Unknown ? ", if the DCS keeps its quorum" : "";
         return FindingCatalog.NoFailoverCandidate.Ok(
-            $"{string.Join(" or ", successors.Select(successor => successor.Name))} would take over and {loss}"
+            $"{string.Join(" or ", successors.Select(successor => successor.Name))} would take over and {loss}{caveat}"
         );
     }
+
+    /// <summary>A DCS with fewer than three servers is a weakness of the setup, not a fault.</summary>
+    private static bool IsSmallDcsTheOnlyObstacle(ClusterSurvey survey) =>
+        survey.Names.Any(name => survey.HasFinding(name, FindingCatalog.DcsNoRedundancy))
+        && FailoverForecast.PredictElection(survey).Any(candidate => candidate.Verdict == MemberVerdict.Successor);
 
     private static IEnumerable<Finding> CheckPendingRestart(ClusterSurvey survey) =>
         from report in survey.Reports

@@ -41,6 +41,13 @@ internal static class ConditionText
     {
         Kind = ConditionKind.DcsUnavailable,
     };
+
+    public static readonly FailedCondition QuorumLost = new(
+        DcsUnavailable.Rule,
+        "DCS quorum",
+        "lost with the leader's host",
+        "a majority of the DCS servers on other hosts"
+    );
     public static readonly FailedCondition GuardUnavailable = new(
         GetRule(PreconditionRules.WaitForGuard).Id,
         "lease guard",

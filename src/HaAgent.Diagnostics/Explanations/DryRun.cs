@@ -86,7 +86,7 @@ public sealed class DryRun
                 clock,
                 cancellationToken
             );
-            second._observations = new Observations(lagging, (await blockers)?.Poolers);
+            second._observations = new Observations(lagging, await blockers);
         }
 
         second._unlogged = (await blockers)?.UnloggedTables ?? UnloggedTables.NotReported;
@@ -136,7 +136,7 @@ public sealed class DryRun
         var outcome = ClusterExplainer.DescribeSuccessors(_survey, successors);
         var loss = IsHandover ? "No WAL would be lost." : ClusterExplainer.DescribeLoss(_survey, successors);
         ImmutableArray<NodeName> names = [.. successors.Select(successor => successor.Name)];
-        var caveat = CheckUnloggedTables() + CheckProblems(names);
+        var caveat = CheckUnloggedTables() + CheckProblems(names) + CheckQuorum();
         if (!IsHandover)
         {
             caveat += " This assumes that the previous primary has stopped.";
@@ -168,6 +168,19 @@ public sealed class DryRun
 
         _checks.Insert(0, new(DryRunStatus.Warning, $"The {Action} would empty {tables}."));
         return _unlogged.Count > 0 ? " All unlogged tables would be emptied." : "";
+    }
+
+    /// <summary>A leader change needs no host to stop, but it often prepares for that.</summary>
+    /// <returns>A sentence to append to the summary, or an empty string.</returns>
+    private string CheckQuorum()
+    {
+        if (FailoverForecast.Predict(_survey).Quorum != QuorumOutcome.Lost)
+        {
+            return "";
+        }
+
+        Warn($"If {Leader} failed now, no member would be promoted ({FailoverForecast.QuorumLoss}).");
+        return $" Keep the host of {Leader} running: the DCS needs it for its quorum.";
     }
 
     /// <summary>Warns of the findings about the cluster, the leader and its successors.</summary>
@@ -350,21 +363,28 @@ public sealed class DryRun
         }
 
         return _observations is not { } observed
-            || (CheckReplay(view, observed.Lagging) && CheckPoolers(observed.Poolers));
+            || (CheckReadiness(view, observed) && CheckPoolers(observed.Blockers?.Poolers));
     }
 
-    private bool CheckReplay(NodeView view, ImmutableArray<LaggingCandidate> lagging)
+    private bool CheckReadiness(NodeView view, Observations observed)
     {
-        var ready = _candidates.Except(lagging.Select(candidate => candidate.Name)).ToList();
-        if (ready.Count == 0)
+        var servers = observed.Blockers?.Servers;
+        if (servers is null)
         {
-            return Fail($"{ReplayCheck.DescribeRefusal(lagging)}.");
+            Warn($"{Leader} has not reported whether the candidates accept connections. Check the REST credentials.");
         }
 
-        if (!lagging.IsEmpty)
+        var unready = ConnectionCheck.AddUnreachable(observed.Lagging, _candidates, servers ?? []);
+        var ready = _candidates.Except(unready.Select(candidate => candidate.Name)).ToList();
+        if (ready.Count == 0)
+        {
+            return Fail($"{ReplayCheck.DescribeRefusal(unready)}.");
+        }
+
+        if (!unready.IsEmpty)
         {
             _key = _key with { Candidate = SwitchoverRules.FindBest(view, ready) };
-            Warn($"{Leader} would choose {_key.Candidate}, because {lagging[0].Cause}.");
+            Warn($"{Leader} would choose {_key.Candidate}, because {unready[0].Cause}.");
         }
 
         return Pass($"WAL replay on {string.Join(" and ", ready)} has reached {_survey.LeaderPosition}.");
@@ -419,7 +439,7 @@ public sealed class DryRun
         var forecasts = (
             IsHandover
                 ? PredictAfterRelease()
-                : ElectionForecast.Predict(_survey, ElectionForecast.WithLeaderLost(ClusterWithRequest))
+                : FailoverForecast.PredictElection(_survey with { Cluster = ClusterWithRequest })
         ).RemoveAll(forecast => !_key.Candidate.IsNone && forecast.Name != _key.Candidate);
         var successors = forecasts.RemoveAll(forecast => forecast.Verdict != MemberVerdict.Successor);
         if (successors.IsEmpty)
@@ -493,6 +513,6 @@ public sealed class DryRun
         return status != DryRunStatus.Failed;
     }
 
-    /// <param name="Poolers">Null if the leader was not asked, or has not responded.</param>
-    private sealed record Observations(ImmutableArray<LaggingCandidate> Lagging, PauseProblem[]? Poolers);
+    /// <param name="Blockers">Null if the leader was not asked, or has not responded.</param>
+    private sealed record Observations(ImmutableArray<UnreadyCandidate> Lagging, SwitchoverBlockers? Blockers);
 }

@@ -9,7 +9,7 @@ namespace HaAgent.Diagnostics.Explanations;
 internal static class EarlyTakeoverForecast
 {
     /// <summary>Returns a sentence for <c>why</c>; null without a leader, or if the subject does not arise.</summary>
-    public static string? Describe(ClusterSurvey survey)
+    public static string? Describe(ClusterSurvey survey, FailoverForecast failover)
     {
         if (
             survey.Cluster.IsUnlocked
@@ -19,18 +19,12 @@ internal static class EarlyTakeoverForecast
             return null;
         }
 
-        if (FindObstacle(survey) is { } obstacle)
-        {
-            return $"There would be no early takeover, because {obstacle}.";
-        }
-
-        // The leader's host often runs a server of the DCS too.
-        return survey.Names.Any(name => survey.HasFinding(name, FindingCatalog.DcsServerDown))
-            ? "A server of the DCS is down. An early takeover would replace the primary's host only if the DCS keeps its quorum without that host."
+        return (FindObstacle(survey) ?? FindFailoverObstacle(failover)) is { } obstacle
+            ? $"There would be no early takeover, because {obstacle}."
             : "If the primary's host were lost, it would be replaced by an early takeover, without waiting for its lease.";
     }
 
-    public static IEnumerable<Finding> Find(ClusterSurvey survey)
+    public static IEnumerable<Finding> Find(ClusterSurvey survey, FailoverForecast failover)
     {
         var mode = survey.Settings.EarlyTakeover;
         if (survey.Cluster.IsUnlocked || mode == EarlyTakeoverMode.Off)
@@ -42,6 +36,9 @@ internal static class EarlyTakeoverForecast
         var lacksStandby = survey.Settings.Sync.Mode == SyncMode.On && GetStandbyStatuses(survey) is [];
         yield return FindObstacle(survey) switch
         {
+            null when FindFailoverObstacle(failover) is { } cause => FindingCatalog.EarlyTakeover.Ok(
+                $"there would be no early takeover, because {cause}"
+            ),
             null => FindingCatalog.EarlyTakeover.Ok("an early takeover is ready"),
             var obstacle when mode == EarlyTakeoverMode.Observe || lacksStandby || survey.Settings.Pause =>
                 FindingCatalog.EarlyTakeover.Ok($"there would be no early takeover, because {obstacle}"),
@@ -53,6 +50,9 @@ internal static class EarlyTakeoverForecast
             ),
         };
     }
+
+    private static string? FindFailoverObstacle(FailoverForecast failover) =>
+        failover.Successors.IsEmpty ? "no member would be promoted" : null;
 
     private static string? FindObstacle(ClusterSurvey survey) =>
         survey.Settings.EarlyTakeover switch

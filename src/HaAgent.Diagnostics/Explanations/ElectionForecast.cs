@@ -28,26 +28,6 @@ internal sealed record CandidateForecast(
 /// </summary>
 internal static class ElectionForecast
 {
-    /// <summary>Predicts the election after the loss of the leader's host, or the one that is in progress.</summary>
-    public static ImmutableArray<CandidateForecast> AfterLeaderLoss(ClusterSurvey survey)
-    {
-        // A standby that was polled later than the leader may report WAL that did not exist at the time of the loss.
-        var end = survey.LeaderPosition;
-        var reports = survey.Reports.Select(report =>
-            end.IsKnown && report.Answer is { InRecovery: true, IsStreaming: true } answer
-                ? report with
-                {
-                    Response = answer with
-                    {
-                        Position = Lsn.Min(answer.Position, end),
-                        Replayed = Lsn.Min(answer.Replayed, end),
-                    },
-                }
-                : report
-        );
-        return Predict(survey with { Reports = [.. reports] }, WithLeaderLost(survey.Cluster));
-    }
-
     /// <summary>Predicts the election for each member other than the leader.</summary>
     /// <param name="leaderless">The snapshot that the members would see in the election.</param>
     public static ImmutableArray<CandidateForecast> Predict(ClusterSurvey survey, ClusterState leaderless)

@@ -20,7 +20,7 @@ public static class ReplayCheck
     /// <summary>Waits briefly for the candidates to replay up to a current flush LSN of the primary.</summary>
     /// <param name="poll">Returns a new reading of each candidate.</param>
     /// <returns>The candidates that have not reached the LSN.</returns>
-    internal static async Task<ImmutableArray<LaggingCandidate>> FindLaggingAsync(
+    internal static async Task<ImmutableArray<UnreadyCandidate>> FindLaggingAsync(
         Lsn target,
         Func<Task<ImmutableArray<PeerReading>>> poll,
         TimeProvider clock,
@@ -31,12 +31,12 @@ public static class ReplayCheck
         while (true)
         {
             var readings = await poll();
-            ImmutableArray<LaggingCandidate> lagging =
+            ImmutableArray<UnreadyCandidate> lagging =
             [
                 .. from reading in readings
                 let cause = DescribeLag(reading.Name, reading.Response as PeerResponse.Answered, target)
                 where cause is not null
-                select new LaggingCandidate(reading.Name, cause),
+                select new UnreadyCandidate(reading.Name, cause),
             ];
             var timeout = lagging.Length < readings.Length ? TimeoutWithReadyCandidate : Timeout;
             if (lagging.IsEmpty || Instant.Now(clock) >= startedAt + timeout)
@@ -48,9 +48,9 @@ public static class ReplayCheck
         }
     }
 
-    /// <summary>Returns the message for a switchover in which every candidate lags, without a final period.</summary>
-    internal static string DescribeRefusal(ImmutableArray<LaggingCandidate> lagging) =>
-        $"{string.Join("; ", lagging.Select(candidate => candidate.Cause))}. "
+    /// <summary>Returns the message for a switchover in which no candidate is ready, without a final period.</summary>
+    internal static string DescribeRefusal(ImmutableArray<UnreadyCandidate> unready) =>
+        $"{string.Join("; ", unready.Select(candidate => candidate.Cause))}. "
         + "Remove the cause, name another candidate, or accept failed transactions and use \"haagentctl failover\"";
 
     private static string? DescribeLag(NodeName name, PeerResponse.Answered? status, Lsn target) =>
@@ -72,6 +72,6 @@ public static class ReplayCheck
         target.AheadOf(status.Replayed) <= (target.IsKnownRecordEnd ? ByteCount.Zero : MaxIncompleteRecord);
 }
 
-/// <summary>A candidate that has not passed the <see cref="ReplayCheck"/>.</summary>
+/// <summary>A candidate that has not passed <see cref="ReplayCheck"/> or <see cref="ConnectionCheck"/>.</summary>
 /// <param name="Cause">A clause that names the member.</param>
-internal sealed record LaggingCandidate(NodeName Name, string Cause);
+internal sealed record UnreadyCandidate(NodeName Name, string Cause);

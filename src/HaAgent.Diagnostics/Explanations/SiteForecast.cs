@@ -35,14 +35,20 @@ public sealed record SiteForecast(string Name, ImmutableArray<string> Members, s
     private static SiteForecast Predict(ClusterSurvey survey, string site)
     {
         var lost = survey.Cluster.Members.RemoveAll(member => member.Site != site);
+        ImmutableArray<string> names = [.. lost.Select(member => member.Name.Value)];
+        if (QuorumForecast.Without(survey, [.. lost.Select(member => member.Name)]) == QuorumOutcome.Lost)
+        {
+            return new(site, names, "the DCS loses its quorum, so no member can lead", IsTolerated: false);
+        }
+
         var (outcome, isTolerated) =
             survey.Cluster.LeaderMember?.Site == site
                 ? PredictElection(survey, site)
                 : PredictSurvivingLeader(survey, site);
 
-        // No DCS reports the sites of its servers.
+        // The site may also have DCS servers on hosts without a member.
         var sentence = isTolerated ? $"{outcome}, provided that the DCS keeps its quorum" : outcome;
-        return new(site, [.. lost.Select(member => member.Name.Value)], sentence, isTolerated);
+        return new(site, names, sentence, isTolerated);
     }
 
     private static (string, bool) PredictSurvivingLeader(ClusterSurvey survey, string site)
@@ -68,12 +74,9 @@ public sealed record SiteForecast(string Name, ImmutableArray<string> Members, s
     {
         var cluster = survey.Cluster;
         var others = cluster.Members.RemoveAll(member => member.Site == site && member.Name != cluster.LeaderName);
-        var successors = ElectionForecast
-            .AfterLeaderLoss(survey with { Cluster = cluster with { Members = others } })
-            .RemoveAll(forecast => forecast.Verdict != MemberVerdict.Successor);
-        var isProtected =
-            survey.Settings.Standby is not null
-            || (!successors.IsEmpty && successors.All(successor => successor.HasAllCommits));
+        var forecast = FailoverForecast.Predict(survey with { Cluster = cluster with { Members = others } });
+        var successors = forecast.Successors;
+        var isProtected = survey.Settings.Standby is not null || forecast.AreCommitsProtected;
         var loss = isProtected ? "no acknowledged commit is lost" : "acknowledged commits can be lost";
         var blocks =
             survey.Settings.Sync is { IsOn: true, IsStrict: true }

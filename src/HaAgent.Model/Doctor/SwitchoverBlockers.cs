@@ -1,4 +1,5 @@
 using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Model.Doctor;
 
@@ -17,6 +18,9 @@ public sealed record SwitchoverBlockers(string[] Queries, PauseProblem[] Poolers
 
     /// <summary>The physical replication clients of this member; null if they could not be read.</summary>
     public ConnectedStandby[]? Standbys { get; init; }
+
+    /// <summary>The result of a new connection to each candidate; null unless this member is the leader.</summary>
+    public Dictionary<string, RemoteServerState>? Servers { get; init; }
 
     /// <summary>Removes the text of queries and the names of tables.</summary>
     public SwitchoverBlockers Redact() =>

@@ -34,6 +34,7 @@ public sealed record Assessment(
                 finding.ToPrintable() with
                 {
                     IsSilenced = finding.IsSilenced || silencedIds.Contains(finding.Id),
+                    DcsVoters = null,
                 }
             )
             .OrderBy(FindingGroup.GetRank)

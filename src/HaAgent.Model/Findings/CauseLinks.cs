@@ -75,6 +75,7 @@ internal static class CauseLinks
         [ReplicationLag] = [NotCandidate],
         [NotCandidate] = [NoFailoverCandidate],
         [DcsUnreachable] = [WritesRefused, NoPrimary, NotCandidate, ServerDown, RecentFence],
+        [DcsServerDown] = [NoFailoverCandidate],
         [DcsNoQuorum] = [DcsUnreachable],
         [DcsConnection] = [DcsUnreachable],
         [DcsDenied] = [DcsUnreachable],

@@ -25,6 +25,10 @@ public sealed record Finding(string Id, Question Question, Severity Severity, st
     [JsonIgnore]
     public string? Host { get; init; }
 
+    /// <summary>The input of the failover forecast. Only the finding that the DCS has a quorum has it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DcsVoter[]? DcsVoters { get; init; }
+
     /// <summary>The measured values, as a clause. They may change with each run of the check.</summary>
     public string? Evidence { get; init; }
 

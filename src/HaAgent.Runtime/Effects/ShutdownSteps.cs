@@ -3,6 +3,7 @@ using HaAgent.Core.Rules.Election;
 using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Server;
 using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Fencing;
@@ -156,7 +157,7 @@ internal sealed class ShutdownSteps(
 
     /// <returns>The result of the job if the primary must keep running; otherwise null.</returns>
     private async Task<JobResult.Aborted?> CheckCandidatesAsync(
-        ImmutableArray<PeerAddress> candidates,
+        ImmutableArray<Member> candidates,
         CancellationToken cancellationToken
     )
     {
@@ -172,26 +173,37 @@ internal sealed class ShutdownSteps(
         }
 
         setPhase("waiting for the candidate to replay the WAL");
-        var lagging = await ServerExitRace.RunAsync(postgres, FindLaggingAsync, cancellationToken);
-        if (lagging.IsDefaultOrEmpty)
+        var unready = await ServerExitRace.RunAsync(postgres, FindUnreadyAsync, cancellationToken);
+        if (unready.IsDefaultOrEmpty)
         {
             return null;
         }
 
-        return lagging.Length == candidates.Length
-            ? new JobResult.Aborted(ReplayCheck.DescribeRefusal(lagging))
-            : new JobResult.Aborted($"{lagging[0].Cause}; choosing another candidate")
+        return unready.Length == candidates.Length
+            ? new JobResult.Aborted(ReplayCheck.DescribeRefusal(unready))
+            : new JobResult.Aborted($"{unready[0].Cause}; choosing another candidate")
             {
-                PassedOver = [.. lagging.Select(candidate => candidate.Name)],
+                PassedOver = [.. unready.Select(candidate => candidate.Name)],
             };
 
-        Task<ImmutableArray<LaggingCandidate>> FindLaggingAsync(CancellationToken token) =>
-            ReplayCheck.FindLaggingAsync(
+        async Task<ImmutableArray<UnreadyCandidate>> FindUnreadyAsync(CancellationToken token)
+        {
+            var servers = ConnectionCheck.ProbeAsync(postgres, candidates);
+            var agents = candidates
+                .Select(member => new PeerAddress(member.Name, member.ApiUrl ?? ""))
+                .ToImmutableArray();
+            var lagging = await ReplayCheck.FindLaggingAsync(
                 sql.Position,
-                () => peers.PollAsync(candidates, Candidates.PollTimeout, token),
+                () => peers.PollAsync(agents, Candidates.PollTimeout, token),
                 clock,
                 token
             );
+            return ConnectionCheck.AddUnreachable(
+                lagging,
+                candidates.Select(member => member.Name),
+                await servers.WaitAsync(token)
+            );
+        }
     }
 
     /// <summary>

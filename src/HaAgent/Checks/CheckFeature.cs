@@ -86,7 +86,9 @@ internal sealed class CheckFeature : IAgentFeature
                 CheckSchedule.OnChange,
                 new UpstreamLinkCheck(clock).RunAsync
             ),
-            new("the DCS", Question.Failover, CheckSchedule.Rare, context => DcsChecks.RunAsync(context, clock)),
+            new("the DCS", Question.Failover, CheckSchedule.RareUnlessRead, context =>
+                DcsChecks.RunAsync(context, clock)
+            ),
             new(
                 "the certificates",
                 Question.Security,

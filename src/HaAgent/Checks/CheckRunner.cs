@@ -48,9 +48,7 @@ internal sealed class CheckRunner(IEnumerable<NodeCheck> checks, FeatureContext 
             ServingLeader = _leader.Current,
             KnownMembers = _knownMembers.Values,
         };
-        var findings = _checks
-            .Where(check => check.Schedule != CheckSchedule.Rare)
-            .SelectMany(check => check.GetFindings(context));
+        var findings = _checks.Where(check => !check.Schedule.IsRare).SelectMany(check => check.GetFindings(context));
         return context with { Faults = [.. findings.Concat(status.Findings).Where(finding => finding.IsFault)] };
     }
 
@@ -84,7 +82,14 @@ internal sealed class CheckRunner(IEnumerable<NodeCheck> checks, FeatureContext 
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        return [.. GetFindings().Select(finding => (finding with { Detail = null }).ToPrintable())];
+        // A DCS server that drops packets delays the very check that would report it, so the last result may be old.
+        var now = Instant.Now(agent.Clock);
+        return
+        [
+            .. from finding in GetFindings()
+            let voters = refreshes ? finding.DcsVoters?.Select(voter => voter.AsOf(now)).ToArray() : finding.DcsVoters
+            select (finding with { Detail = null, DcsVoters = voters }).ToPrintable(),
+        ];
     }
 
     /// <summary>Runs every check now, and returns the findings with their confidential details.</summary>
@@ -161,7 +166,7 @@ internal sealed class CheckRunner(IEnumerable<NodeCheck> checks, FeatureContext 
         var situation = DescribeSituation(context);
         return Task.WhenAll(
             from check in _checks
-            where !(context.Status.HasProcedure && check.Schedule == CheckSchedule.Rare && check.HasResult)
+            where !(context.Status.HasProcedure && check.Schedule.IsRare && check.HasResult)
             select check.RunIfDueAsync(context, situation, isRead)
         );
     }

@@ -22,9 +22,19 @@ internal static class DcsChecks
     {
         await using var dcs = context.Options.Dcs.OpenForOperator(clock);
         var survey = dcs.SurveyAsync(CancellationToken.None);
+        var placement = DcsPlacement.ResolveAsync(context.Status.Name, context.KnownMembers);
         var margin = LeaseTimes.GetRenewalMargin(context.Status.LeaseTiming).TotalSeconds;
         var latency = await MeasureFastestReadAsync(dcs, margin * WarningFraction, clock);
         var findings = new DcsFindings(dcs.Name, await survey).Find(clock.GetUtcNow());
+        var voters = await (await placement).LocateAsync((await survey).Servers, Instant.Now(clock));
+        findings = findings.Select(finding =>
+            finding.Kind == FindingCatalog.DcsNoQuorum && !finding.IsFault
+                ? finding with
+                {
+                    DcsVoters = voters,
+                }
+                : finding
+        );
         if (latency is not { } seconds)
         {
             return findings;

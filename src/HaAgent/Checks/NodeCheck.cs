@@ -57,6 +57,11 @@ internal sealed record CheckSchedule(TimeSpan AtRest, TimeSpan WhenRead, TimeSpa
     /// <summary>An expensive search for causes, which may log in to other servers.</summary>
     public static readonly CheckSchedule Rare = FromSeconds(atRest: 600, whenRead: 600, afterFault: 30, afterChange: 5);
 
+    /// <summary>Like <see cref="Rare"/>, for an input of the failover forecast.</summary>
+    public static readonly CheckSchedule RareUnlessRead = Rare with { WhenRead = TimeSpan.FromSeconds(10) };
+
+    public bool IsRare => AtRest >= Rare.AtRest;
+
     private static CheckSchedule FromSeconds(int atRest, int whenRead, int afterFault, int afterChange) =>
         new(
             TimeSpan.FromSeconds(atRest),

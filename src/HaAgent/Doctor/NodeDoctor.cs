@@ -1,5 +1,6 @@
 using HaAgent.Checks;
 using HaAgent.Configuration.Yaml;
+using HaAgent.Diagnostics.Explanations;
 using HaAgent.Features;
 using HaAgent.Model.Doctor;
 using HaAgent.Routing.PgBouncer;
@@ -36,9 +37,18 @@ internal sealed class NodeDoctor(FeatureContext agent, CheckRunner checks, PgBou
             return new(await Task.Run(postgres.FindReplayBlockersAsync), []) { Standbys = await standbys };
         }
 
+        var candidates = status.LastCluster.Members.Where(member =>
+            member.Name != status.Name && !member.Tags.NoFailover
+        );
+        var servers = ConnectionCheck.ProbeAsync(agent.Postgres, candidates);
         var tables = Task.Run(postgres.FindUnloggedTablesAsync);
         var poolers = pgBouncer is null ? [] : await pgBouncer.RehearsePauseAsync(status);
-        return new([], poolers) { UnloggedTables = await tables, Standbys = await standbys };
+        return new([], poolers)
+        {
+            UnloggedTables = await tables,
+            Standbys = await standbys,
+            Servers = await servers,
+        };
     }
 
     private SupportFile[] ReadSupportFiles()

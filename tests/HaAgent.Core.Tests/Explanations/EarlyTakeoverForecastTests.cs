@@ -26,14 +26,8 @@ public class EarlyTakeoverForecastTests
         AssertForecast("because no synchronous standby is ready", Ready.Down("b"));
 
     [Fact]
-    public void NamesQuorumAsCondition_IfDcsServerIsDown()
-    {
-        var finding = FindingCatalog.DcsServerDown.Ok("a server of etcd is down") with { Severity = Severity.Warning };
-
-        var survey = Ready.WithReport("a", report => report with { Findings = [finding] });
-
-        AssertForecast("only if the DCS keeps its quorum", survey);
-    }
+    public void PredictsNoTakeover_IfDcsWouldLoseItsQuorum() =>
+        AssertForecast("because no member would be promoted", Ready.WithVoters("a", "a+ b+ c-"));
 
     [Theory]
     [InlineData(null, false)]
@@ -42,7 +36,7 @@ public class EarlyTakeoverForecastTests
     {
         var survey = Ready.WithMember("b", member => member with { EarlyTakeover = status });
 
-        var findings = EarlyTakeoverForecast.Find(survey);
+        var findings = EarlyTakeoverForecast.Find(survey, FailoverForecast.Predict(survey));
 
         Assert.Equal(isWarning, findings.Any(finding => finding.Severity == Severity.Warning));
     }

@@ -2,6 +2,7 @@ using HaAgent.Core.Node;
 using HaAgent.Core.State.Election;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 
@@ -74,6 +75,23 @@ internal static class SurveyBuilder
                 ],
             },
         };
+
+    /// <param name="voters">For each DCS server, its host and its health (+ or -). A question mark is unknown.</param>
+    public static ClusterSurvey WithVoters(this ClusterSurvey survey, string reporter, string voters)
+    {
+        var servers = voters
+            .Split(' ')
+            .Select(
+                (text, index) =>
+                    new DcsVoter(
+                        $"dcs{index}",
+                        text[1] == '?' ? null : text[1] == '+',
+                        text[0] == '?' ? null : [text[..1]]
+                    )
+            );
+        var finding = FindingCatalog.DcsNoQuorum.Ok("etcd has a quorum") with { DcsVoters = [.. servers] };
+        return survey.WithReport(reporter, report => report with { Findings = [finding] });
+    }
 
     public static ClusterSurvey Down(this ClusterSurvey survey, string name) =>
         survey.WithReport(name, report => MemberReport.Unreachable(report.Name, "Connection refused"));

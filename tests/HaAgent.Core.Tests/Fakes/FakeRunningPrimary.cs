@@ -147,7 +147,8 @@ internal sealed class FakeRunningPrimary(TimeProvider clock) : IPostgresServer
 
     public Task<long> SampleRecoveryActivityAsync() => throw Unexpected();
 
-    public Task<RemoteServerState> QueryRemoteRoleAsync(string connUrl, TimeSpan timeout) => throw Unexpected();
+    public Task<RemoteServerState> QueryRemoteRoleAsync(string connUrl, TimeSpan timeout) =>
+        Task.FromResult(RemoteServerState.Standby);
 
     public Task ResumeWalSenderAsync(int pid) => throw Unexpected();
 

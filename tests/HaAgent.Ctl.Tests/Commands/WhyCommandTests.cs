@@ -39,7 +39,7 @@ public sealed class WhyCommandTests : IAsyncDisposable
               advice   Check the member's host and agent, the network, and restapi.connect_address.
               run      systemctl status haagent
               see      docs/reference/findings.md#member_unreachable
-            If n0 failed now, n1 would be promoted. 60 bytes of WAL would be lost; acknowledged commits are not protected by synchronous replication.
+            If n0 failed now, n1 would be promoted. 60 bytes of WAL would be lost; acknowledged commits are not protected by synchronous replication. Whether the DCS would keep its quorum is unknown.
 
             n0: leader
               server   primary, running, timeline 1, LSN 0/4000060

@@ -26,8 +26,8 @@ public class LostHostTakeoverTests : TakeoverTestBase
         Assert.Equal(["detection", "challenge", "promotion"], phases.Take(3).Select(phase => $"{phase!["name"]}"));
         await Task.WhenAll(writers.Select(writer => writer.WaitForCommitAsync(Timeout)));
         Assert.Equal(0, await Fixture.StopWritersAndCountLostRowsAsync(roles.Standby));
-        await Eventually.HoldsAsync("why names the lost etcd member as a condition", Timeout, async () =>
-            (await RunCtlAsync("why")).Contains("only if the DCS keeps its quorum", StringComparison.Ordinal)
+        await Eventually.HoldsAsync("why predicts the loss of the quorum", Timeout, async () =>
+            (await RunCtlAsync("why")).Contains("the DCS would lose its quorum", StringComparison.Ordinal)
         );
 
         await Fixture.RepairAsync();

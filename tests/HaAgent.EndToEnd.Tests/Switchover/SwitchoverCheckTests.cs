@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using HaAgent.EndToEnd.Tests.PgBouncer;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
@@ -43,6 +45,53 @@ public class SwitchoverCheckTests : PoolerTestBase
         await stop.CancelAsync();
         await client;
         await ExecuteAsync(report, "COMMIT");
+    }
+
+    [Fact]
+    public async Task AvoidsCandidate_WhosePortTakesNoConnections()
+    {
+        var leader = await StartAsync(CreateOptions(nodes: 3));
+        var standbys = Cluster.Nodes.Where(node => node != leader).ToList();
+        var (blocked, ready) = (standbys[0], standbys[1]);
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        var address = $"{listener.LocalEndpoint}";
+        blocked.WriteConfiguration(
+            blocked
+                .Configuration.WithSetting("postgresql.connect_address", address)
+                .WithSetting("tags.failover_priority", 2)
+        );
+        await blocked.StopAsync(LongTimeout);
+        blocked.Start();
+        await Cluster.WaitForReplicasAsync(2, LongTimeout);
+        await WaitForCandidatesAsync(leader);
+
+        // A rejected login is no obstacle.
+        await File.WriteAllTextAsync(
+            Path.Join(ready.DataDirectory, "pg_hba.conf"),
+            "local all all trust\nhost all all all trust\n",
+            TestContext.Current.CancellationToken
+        );
+        await ready.RunPgCtlAsync("reload");
+
+        await AssertRefusalAsync("does not respond to new connections");
+        listener.Stop();
+        await AssertRefusalAsync("refuses new connections");
+        Assert.Contains(
+            "would succeed",
+            await RunCtlAsync("failover", "--candidate", blocked.Name, "--dry-run"),
+            StringComparison.Ordinal
+        );
+        Assert.Equal($"Successfully switched over to \"{ready.Name}\"", (await SwitchOverAsync(leader)).Body);
+
+        async Task AssertRefusalAsync(string cause)
+        {
+            foreach (var option in new[] { "--dry-run", "--force" })
+            {
+                var refusal = await RunCtlAsync("switchover", "--candidate", blocked.Name, option);
+                Assert.Contains($"port of {blocked.Name} {cause}", refusal, StringComparison.Ordinal);
+            }
+        }
     }
 
     [Fact]

@@ -248,7 +248,7 @@ internal static class SwitchoverRules
             JobDecisions.GetStopTimeout(view)
         )
         {
-            CheckedCandidates = [.. GetCandidates(view, request).Where(peer => healthy.Contains(peer.Name))],
+            CheckedCandidates = view.Cluster?.Members.RemoveAll(member => !healthy.Contains(member.Name)) ?? [],
         };
         return new StartJob(job, new Reason(ReasonId.SwitchoverStoppingPrimary, new Facts { Node = request.Candidate }))
         {

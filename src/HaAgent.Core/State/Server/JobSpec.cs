@@ -192,8 +192,8 @@ public abstract record JobSpec
         TimeSpan? Timeout = null
     ) : JobSpec
     {
-        /// <summary>The members that must pass the <see cref="ReplayCheck"/>; empty to stop without it.</summary>
-        public ImmutableArray<PeerAddress> CheckedCandidates { get; init; } = [];
+        /// <summary>The members that must replay WAL and accept connections; empty to stop unchecked.</summary>
+        public ImmutableArray<Member> CheckedCandidates { get; init; } = [];
 
         public override string Label =>
             this switch

@@ -1,0 +1,68 @@
+using HaAgent.Model.Findings;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Diagnostics.Explanations;
+
+/// <summary>What becomes of the quorum of the DCS, from the best to the worst.</summary>
+internal enum QuorumOutcome
+{
+    Kept,
+    Unknown,
+    Lost,
+}
+
+/// <summary>Predicts the quorum of the DCS from the servers that the members report.</summary>
+internal static class QuorumForecast
+{
+    /// <summary>Predicts the quorum after the loss of the hosts of some members.</summary>
+    public static QuorumOutcome Without(ClusterSurvey survey, IReadOnlyList<NodeName> lost)
+    {
+        var lists = survey
+            .Reports.SelectMany(report => report.Findings ?? [])
+            .Select(finding => finding.DcsVoters?.OfType<DcsVoter>().ToList() ?? [])
+            .Where(voters => voters.Count > 0)
+            .ToList();
+        var readings = lists.SelectMany(voters => voters).ToLookup(voter => voter.Address, voter => voter.IsHealthy);
+
+        // The lists cannot be merged, because the members may know one server by different addresses.
+        return lists
+            .Select(voters => Count([.. voters.Select(Reconcile)], lost))
+            .DefaultIfEmpty(QuorumOutcome.Unknown)
+            .Max();
+
+        DcsVoter Reconcile(DcsVoter voter) =>
+            voter with
+            {
+                IsHealthy = JudgeHealth(survey, voter, readings[voter.Address]),
+            };
+    }
+
+    private static bool? JudgeHealth(ClusterSurvey survey, DcsVoter voter, IEnumerable<bool?> readings)
+    {
+        if (readings.OfType<bool>().Distinct().ToList() is not [var isHealthy])
+        {
+            return null;
+        }
+
+        // The server's host may have failed since the members last checked it.
+        var isHostInDoubt = survey.Reports.Any(report => report.Error is not null && SharesHost(voter, report.Name));
+        return isHealthy && isHostInDoubt ? null : isHealthy;
+    }
+
+    private static QuorumOutcome Count(List<DcsVoter> voters, IReadOnlyList<NodeName> lost)
+    {
+        var majority = (voters.Count / 2) + 1;
+        var remaining = voters.FindAll(voter => !lost.Any(name => SharesHost(voter, name)));
+        if (remaining.Count(voter => voter.IsHealthy != false) < majority)
+        {
+            return QuorumOutcome.Lost;
+        }
+
+        // Each lost host may run one of the servers whose host is unknown.
+        var healthy = remaining.FindAll(voter => voter.IsHealthy == true);
+        var atRisk = Math.Min(lost.Count, healthy.Count(voter => voter.Members is null));
+        return healthy.Count - atRisk >= majority ? QuorumOutcome.Kept : QuorumOutcome.Unknown;
+    }
+
+    private static bool SharesHost(DcsVoter voter, NodeName member) => voter.Members?.Contains(member.Value) == true;
+}
