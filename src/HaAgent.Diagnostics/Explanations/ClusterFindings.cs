@@ -267,11 +267,14 @@ public static class ClusterFindings
 
     private static Finding CheckSuccessor(ClusterSurvey survey, FailoverForecast failover)
     {
-        if (failover.Quorum == QuorumOutcome.Lost && IsSmallDcsTheOnlyObstacle(survey))
+        if (IsQuorumTheOnlyObstacle(survey, failover))
         {
-            return FindingCatalog.DcsNoRedundancy.Warning(
+            // A DCS with fewer than three servers is a weakness of the setup, not a fault.
+            var isSmall = survey.Names.Any(name => survey.HasFinding(name, FindingCatalog.DcsNoRedundancy));
+            var kind = isSmall ? FindingCatalog.DcsNoRedundancy : FindingCatalog.NoFailoverCandidate;
+            return kind.Warning(
                 $"no member would be promoted, because {FailoverForecast.QuorumLoss}",
-                "Run the DCS on three or five hosts.",
+                "Run a majority of the DCS servers on other hosts than the leader's.",
                 survey.GetCommands(NodeName.None).Why()
             );
         }
@@ -312,9 +315,8 @@ public static class ClusterFindings
         );
     }
 
-    /// <summary>A DCS with fewer than three servers is a weakness of the setup, not a fault.</summary>
-    private static bool IsSmallDcsTheOnlyObstacle(ClusterSurvey survey) =>
-        survey.Names.Any(name => survey.HasFinding(name, FindingCatalog.DcsNoRedundancy))
+    private static bool IsQuorumTheOnlyObstacle(ClusterSurvey survey, FailoverForecast failover) =>
+        failover.Quorum == QuorumOutcome.Lost
         && FailoverForecast.PredictElection(survey).Any(candidate => candidate.Verdict == MemberVerdict.Successor);
 
     private static IEnumerable<Finding> CheckPendingRestart(ClusterSurvey survey) =>

@@ -18,7 +18,7 @@ public static class FindingCatalog
     public static readonly FindingKind WritesStopped = Add("writes_stopped", Writes);
 
     // The state of the cluster, which follows from the DCS and from the reports of all members.
-    public static readonly FindingKind NoFailoverCandidate = Add("no_failover_candidate", Failover);
+    public static readonly FindingKind NoFailoverCandidate = Add("no_failover_candidate", Failover, Decisive);
     public static readonly FindingKind PrimaryWithoutLock = Add("primary_without_lock", Writes, Risk);
     public static readonly FindingKind LeaderMismatch = Add("leader_mismatch", Failover, Risk);
     public static readonly FindingKind HostDown = Add("host_down", Failover);

@@ -27,7 +27,8 @@ public class FailoverForecastTests
         var dryRun = DryRun.Create(survey, new OperatorRequest.Switchover(new("a"), new("b"))).Run();
 
         Assert.Equal(expected == "Lost", why.Successors.IsEmpty);
-        Assert.Equal(expected == "Lost", doctor.Severity == Severity.Critical);
+        Assert.Equal(expected == "Lost", doctor.Severity == Severity.Warning);
+        Assert.Equal(expected == "Lost", why.Health.Answers[(int)Question.Failover].Answer == AnswerKind.No);
         Assert.Equal(expected == "Lost", dryRun.Summary.Contains("quorum", StringComparison.Ordinal));
         Assert.Equal(expected != "Kept", why.Forecast.Contains("quorum", StringComparison.Ordinal));
         Assert.Equal(expected != "Kept", doctor.Describe().Contains("quorum", StringComparison.Ordinal));

@@ -96,6 +96,7 @@ public class LostHostAnswerTests : DoctorTestBase
         );
         Assert.Contains($"warning pooler_down {lost.Name}:", $"{report}", StringComparison.Ordinal);
         Assert.Equal((1, "yes"), (report.ExitCode, report.GetAnswer("writes")));
+        Assert.Equal("no", report.GetAnswer("failover"));
         await AssertAnswersAgreedAsync(answers);
         await Eventually.HoldsAsync("the metrics have the cause, and nothing critical", LongTimeout, async () =>
         {
