@@ -48,6 +48,7 @@ public sealed partial record NodeState
         {
             WasLeader = earlier?.WasLeader ?? Dcs.LastWithLeader?.LeaderName == self,
             WasAgentDown = rollback.WasAgentDown || earlier?.WasAgentDown == true,
+            HasLostMajority = rollback.HasLostMajority || earlier?.HasLostMajority == true,
             StaleConfigVersion = rollback.StaleConfigVersion ?? earlier?.StaleConfigVersion,
             StaleFailoverVersion = rollback.StaleFailoverVersion ?? earlier?.StaleFailoverVersion,
         };
@@ -302,6 +303,7 @@ public sealed partial record NodeState
                 WasUnreadable = record.WasUnreadable && AcknowledgedWal.IsTracked(view) && !(isLeading || isCaughtUp),
                 AllowsTakeover = view.HasLeaderKey() && cluster.AllowsTakeover && Dcs.Rollback is null,
                 Upstream = GetLastUpstream(view, record),
+                KnownMembers = KnownMember.Update(record.KnownMembers, cluster),
                 LastingState = record.LastingState.OrNewer(cluster.Operations.State),
                 Acknowledged = AcknowledgedWal.Update(record.Acknowledged, view, cluster),
             }

@@ -30,11 +30,14 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
     {
         _ = context.Api; // Invalid TLS settings must end the command before any request is in progress.
         var (cluster, error) = await TryReadAsync();
+        var dcsCheck = CheckDcsAsync();
         if (cluster is { Members.IsEmpty: true, Initialize: null, Config: null, Leader: null })
         {
-            throw new CtlException(
-                $"The cluster {scope} does not exist in {context.Dcs.Name}. Check its name and the namespace."
-            );
+            error = (await dcsCheck).FirstOrDefault(IsSplit)?.Evidence
+                ?? throw new CtlException(
+                    $"The cluster {scope} does not exist in {context.Dcs.Name}. Check its name and the namespace."
+                );
+            cluster = null;
         }
 
         var survey = cluster is null ? null : await MemberSurvey.CollectAsync(context, cluster);
@@ -49,10 +52,13 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
                 .. ClusterFindings.Find(survey with { Reports = reports }),
                 .. await CompareLeadersAsync(survey, members),
             ];
+
+        // The members check the DCS themselves, but they may have other addresses for it.
+        var isDcsChecked = survey is not null && members.Any(member => member.Diagnosis is not null);
         findings =
         [
             .. findings,
-            .. survey is null || members.All(member => member.Diagnosis is null) ? await CheckDcsAsync() : [],
+            .. (await dcsCheck).Where(finding => !isDcsChecked || IsSplit(finding)),
             .. MemberComparison.CompareClocks(members),
             .. MemberComparison.CompareParameters(members, Commands),
         ];
@@ -85,6 +91,8 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
             return new(Status: null, $"the REST API credentials are unusable ({e.Message})");
         }
     }
+
+    private static bool IsSplit(Finding finding) => finding.Kind == FindingCatalog.DcsSplit;
 
     private async Task<IEnumerable<Finding>> CheckDcsAsync() =>
         new DcsFindings(context.Dcs.Name, await context.Dcs.SurveyAsync()).Find(context.Clock.GetUtcNow());

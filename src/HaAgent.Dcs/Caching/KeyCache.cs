@@ -37,6 +37,7 @@ internal sealed class KeyCache(NodeName self)
 
     private long _epoch = NoEpoch;
     private ulong _clusterId;
+    private DcsVoters? _voters;
 
     /// <summary>All changes up to this revision are in the cache.</summary>
     private long _revision;
@@ -52,7 +53,8 @@ internal sealed class KeyCache(NodeName self)
         {
             lock (_lock)
             {
-                return _state ??= _lastParsed = ClusterStateParser.Parse(_keys.Values, _lastParsed, _clusterId, _epoch);
+                return _state ??= _lastParsed =
+                    ClusterStateParser.Parse(_keys.Values, _lastParsed, _clusterId, _epoch, _voters);
             }
         }
     }
@@ -96,7 +98,13 @@ internal sealed class KeyCache(NodeName self)
     /// <returns>
     /// Whether the read changed any cached key. False if the read was ignored because it is older than the cache.
     /// </returns>
-    public bool Rebuild(IEnumerable<StoredKey> keys, long revision, long epoch, ulong clusterId = 0)
+    public bool Rebuild(
+        IEnumerable<StoredKey> keys,
+        long revision,
+        long epoch,
+        ulong clusterId = 0,
+        DcsVoters? voters = null
+    )
     {
         var change = DcsChange.None;
         var foundChanges = false;
@@ -107,6 +115,11 @@ internal sealed class KeyCache(NodeName self)
                 change = _epoch == NoEpoch ? DcsChange.None : DcsChange.Other;
                 _aheadOfWatch.Clear();
                 (_epoch, _clusterId, _revision, _state) = (epoch, clusterId, 0, null);
+            }
+
+            if (epoch == _epoch && voters != _voters)
+            {
+                (_voters, _state) = (voters, null);
             }
 
             if (epoch < _epoch || revision < _revision)

@@ -11,6 +11,9 @@ public sealed record DcsCheckResult(ImmutableArray<ConfigurationException> Error
     /// <summary>Messages about limitations that do not prevent a start.</summary>
     public ImmutableArray<string> Warnings { get; init; } = [];
 
+    /// <inheritdoc cref="DcsSurvey.IsLocalOnly"/>
+    public bool IsLocalOnly { get; init; }
+
     /// <summary>The terms on which the servers grant leases; null if they were not determined.</summary>
     public LeaseTerms? LeaseTerms { get; init; }
 }

@@ -107,6 +107,16 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
 
     private IEnumerable<Finding> CheckStorage()
     {
+        if (survey.Split is { } split)
+        {
+            yield return FindingCatalog.DcsSplit.Critical(
+                $"the addresses of {name} lead to separate clusters, each of which can have a primary",
+                split,
+                $"Keep the {name} that has the leader key. Join the other servers to it, or remove their addresses.",
+                _command
+            );
+        }
+
         foreach (var alarm in survey.Alarms)
         {
             yield return FindingCatalog.DcsAlarm.Critical(

@@ -15,6 +15,12 @@ public sealed record DcsSurvey(DcsAvailability Availability, ImmutableArray<DcsS
     /// <summary>The active alarms, such as etcd's <c>NOSPACE</c>. The DCS refuses writes while it has one.</summary>
     public ImmutableArray<string> Alarms { get; init; } = [];
 
+    /// <summary>A clause that names addresses of separate clusters; null if none are proven to be separate.</summary>
+    public string? Split { get; init; }
+
+    /// <summary>Whether the DCS is a single server that is known only by loopback addresses.</summary>
+    public bool IsLocalOnly { get; init; }
+
     /// <summary>The used fraction of the storage quota on the fullest server; 0 if no server reports a quota.</summary>
     public double QuotaUsage { get; init; }
 

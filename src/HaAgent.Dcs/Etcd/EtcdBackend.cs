@@ -1,5 +1,6 @@
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Dcs.Etcd.Doctor;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Model.Settings;
 using HaAgent.Net;
@@ -24,6 +25,20 @@ internal sealed class EtcdBackend(EtcdOptions options) : IDcsBackend
 
     public IOperatorDcs OpenForOperator(TimeProvider clock) => new EtcdOperatorDcs(options, clock);
 
-    public async Task<DcsCheckResult> CheckServersAsync(TimeProvider clock, CancellationToken cancellationToken) =>
-        new(await EtcdHandshakeCheck.RunAsync(options, clock, cancellationToken));
+    public async Task<DcsCheckResult> CheckServersAsync(TimeProvider clock, CancellationToken cancellationToken)
+    {
+        var handshakes = EtcdHandshakeCheck.RunAsync(options, clock, cancellationToken);
+        var survey = await new EtcdSurveyor(options, clock, cancellationToken).RunAsync();
+        var errors = await handshakes;
+        if (survey.Split is { } split)
+        {
+            errors = errors.Add(
+                new ConfigurationException(
+                    $"{options.SectionName}: {split}, so there could be two primaries. Join the servers into one cluster, or correct the addresses."
+                )
+            );
+        }
+
+        return new DcsCheckResult(errors) { IsLocalOnly = survey.IsLocalOnly };
+    }
 }

@@ -19,6 +19,9 @@ internal enum GrpcOrigin
     /// </summary>
     Stale,
 
+    /// <summary>The client refused the address, because its addresses lead to separate etcd clusters.</summary>
+    SeparateCluster,
+
     /// <summary>The response is valid, but does not confirm the result of the operation.</summary>
     Unconfirmed,
 }
@@ -52,6 +55,9 @@ internal readonly record struct GrpcStatus(StatusCode Code, string Message, Grpc
         new(StatusCode.Unavailable, message, GrpcOrigin.Transport);
 
     public static GrpcStatus StaleMember(string message) => new(StatusCode.Unavailable, message, GrpcOrigin.Stale);
+
+    public static GrpcStatus SeparateCluster(string message) =>
+        new(StatusCode.Unavailable, message, GrpcOrigin.SeparateCluster);
 
     public static GrpcStatus Unconfirmed(string message) => new(StatusCode.Aborted, message, GrpcOrigin.Unconfirmed);
 

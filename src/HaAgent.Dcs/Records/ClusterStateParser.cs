@@ -23,7 +23,8 @@ internal static class ClusterStateParser
         IEnumerable<StoredKey> keys,
         ClusterState? previous = null,
         ulong clusterId = 0,
-        long epoch = 0
+        long epoch = 0,
+        DcsVoters? voters = null
     )
     {
         var byName = keys.ToDictionary(key => key.Name, ToRecordValue, StringComparer.Ordinal);
@@ -59,7 +60,7 @@ internal static class ClusterStateParser
             PoolerPause = PoolerPauseRecord.Read(Find(DcsKeys.PoolerPause), problems),
             PoolerPauseVersion = Find(DcsKeys.PoolerPause)?.Version ?? DcsVersion.Absent,
             Operations = ReadOperations(Find, last.Operations, problems),
-            Mark = new DcsMark(clusterId, GetMarkVersion(byName.Values)),
+            Mark = new DcsMark(clusterId, GetMarkVersion(byName.Values), voters),
             Epoch = epoch,
             Unreadable = problems.All, // Must be last: the calls above add the problems.
         };

@@ -99,6 +99,19 @@ public static class ClusterFindings
         ];
     }
 
+    /// <summary>Judges the reports of members that have no key, while another member holds the leader lock.</summary>
+    public static IEnumerable<Finding> FindAbsentPrimaries(string scope, IEnumerable<MemberReport> reports) =>
+        from report in reports
+        where report is { State: "running", Answer.InRecovery: false }
+        where report.Document.GetText("patroni", "scope")?.Trim('/') == scope.Trim('/')
+        let finding = FindingCatalog.PrimaryWithoutLock.Critical(
+            "the member runs as a second primary",
+            "it has no key in this DCS, so it may be using another one",
+            "Stop the writes on one of the primaries, and save its data. Then compare the members' DCS settings.",
+            new AdviceCommands(scope, NodeName.None).List()
+        )
+        select finding.About(report.Name.Value);
+
     /// <summary>A host is not down if its agent has responded. It is then only cut off from another member.</summary>
     private static bool IsRefuted(Finding finding, IEnumerable<MemberReport> reports) =>
         finding.Kind == FindingCatalog.HostDown

@@ -8,7 +8,7 @@ internal static class CauseLinks
     private static readonly Dictionary<FindingKind, FindingKind[]> Symptoms = new()
     {
         [NoPrimary] = [WritesRefused, PoolerErrors, NotStreaming, NotChecked, NoFailoverCandidate],
-        [PrimaryWithoutLock] = [NotCandidate],
+        [PrimaryWithoutLock] = [NotCandidate, MemberMissing],
         [HostDown] =
         [
             MemberUnreachable,

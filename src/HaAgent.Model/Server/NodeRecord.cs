@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Values;
@@ -94,6 +95,9 @@ public sealed record NodeRecord
     /// mode, a replica that is started while the DCS shows no leader streams from this member again.
     /// </summary>
     public Upstream? Upstream { get; init; }
+
+    /// <summary>The members that this node has seen. An absent one may be the primary under another DCS.</summary>
+    public ImmutableList<KnownMember> KnownMembers { get; init; } = [];
 }
 
 /// <summary>Persists the <see cref="NodeRecord"/> across agent restarts and reboots.</summary>

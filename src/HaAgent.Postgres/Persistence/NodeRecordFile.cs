@@ -128,6 +128,12 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
             json["upstream"] = new JsonObject { ["name"] = upstream.Name.Value, ["conn_url"] = upstream.ConnUrl };
         }
 
+        if (record.Dcs.Voters is { } voters)
+        {
+            (json["dcs_voters"], json["dcs_term"]) = (voters.Ids, voters.Term);
+        }
+
+        json["members"] = new JsonArray([.. record.KnownMembers.Select(FormatMember)]);
         _file.Write(json.ToJsonString() + "\n");
         return true;
     }
@@ -175,7 +181,11 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
             WasUnreadable = root.IsTrue("was_unreadable"),
             RewindingTo = root.GetTimeline("rewind_timeline"),
             ClusterTimeline = ParseTimeline(root.GetProperty("cluster_timeline")),
-            Dcs = new(root.GetProperty("dcs_cluster_id").GetUInt64(), new(root.GetProperty("dcs_revision").GetInt64())),
+            Dcs = new(
+                root.GetProperty("dcs_cluster_id").GetUInt64(),
+                new(root.GetProperty("dcs_revision").GetInt64()),
+                ParseVoters(root)
+            ),
             StandbyConfigVersion = new(root.GetInteger("standby_config_revision") ?? 0),
             HasLostStandbyConfig = root.IsTrue("standby_config_lost"),
             AllowsTakeover = root.IsTrue("allows_takeover"),
@@ -186,8 +196,18 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
                 DcsVersion.Absent
             ),
             Upstream = root.TryGetProperty("upstream", out var upstream) ? ParseUpstream(upstream) : null,
+            KnownMembers = [.. root.GetItems("members").Select(ParseMember)],
         };
     }
+
+    private static DcsVoters? ParseVoters(JsonElement root) =>
+        root.GetText("dcs_voters") is { } ids ? new(ids, root.GetProperty("dcs_term").GetInt64()) : null;
+
+    private static JsonObject FormatMember(KnownMember member) =>
+        new() { ["name"] = member.Name.Value, ["api_url"] = member.ApiUrl };
+
+    private static KnownMember ParseMember(JsonElement value) =>
+        new(new(ParseString(value.GetProperty("name"))), ParseString(value.GetProperty("api_url")));
 
     private static Upstream? ParseUpstream(JsonElement value) =>
         ParseString(value.GetProperty("conn_url")) is var url && MemberUrl.IsSafeConnUrl(url)

@@ -63,7 +63,7 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
 
     /// <summary>
     /// Returns whether the changed record must be saved at once. Every change is urgent, with two exceptions. While the
-    /// server runs, WAL and DCS positions change constantly and can wait for the next periodic save. After a failed
+    /// server runs, WAL and DCS positions and the known members can wait for the next periodic save. After a failed
     /// save, no change is urgent, so that retries are rate-limited.
     /// </summary>
     private bool IsUrgent(NodeView view, NodeRecord record) =>
@@ -75,6 +75,7 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
                 HighestPosition = _saved.HighestPosition,
                 Acknowledged = record.Acknowledged with { Lsn = _saved.Acknowledged.Lsn },
                 Dcs = _saved.Dcs,
+                KnownMembers = _saved.KnownMembers,
             } != _saved
         );
 

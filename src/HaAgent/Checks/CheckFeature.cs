@@ -101,6 +101,7 @@ internal sealed class CheckFeature : IAgentFeature
             new("the connections to the other members", Question.Failover, CheckSchedule.Rare, context =>
                 new ConnectionChecks(context, peers, postgres.Logins).RunAsync()
             ),
+            AbsentMemberCheck.Create(peers),
         ];
     }
 

@@ -5,6 +5,7 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Model.Values;
+using HaAgent.Postgres.PgBouncer;
 using HaAgent.Setup.Validation;
 
 namespace HaAgent.Setup;
@@ -22,6 +23,13 @@ internal static class RunningDcsCheck
         var result = await backend.CheckServersAsync(clock, cancellationToken);
         validation.Report(result.Errors);
         validation.Warn(result.Warnings);
+        var address = PoolerAddress.Parse(validation.FindString("postgresql.connect_address") ?? "");
+        if (result.IsLocalOnly && address is { IsLoopback: false })
+        {
+            validation.Warn(
+                $"{backend.Name} is a single server with only loopback addresses. If each host has its own, each will run a primary. Join the servers into one cluster."
+            );
+        }
 
         var cluster = result.Errors.IsEmpty ? await ReadClusterAsync(backend, clock, cancellationToken) : null;
         var stored = cluster?.Config is { } config ? DynamicDocument.Parse(config.Json) : null;

@@ -105,6 +105,27 @@ public class DcsRollbackTests
         Assert.False(SyncElection.MayLackCommits(node.View, new("c")));
     }
 
+    [Theory]
+    [InlineData("1,2,3", "3", 6, 1)]
+    [InlineData("1,2,3", "3,4,5", 6, 1)]
+    [InlineData("1,2,3", "3", 5, 0)]
+    [InlineData("1,2,3", "2,3", 6, 0)]
+    [InlineData("2,3", "3", 6, 0)]
+    public void SynchronousStandbyNeedsVote_OnlyIfDcsMayBeForced(string before, string after, int term, int votes)
+    {
+        var node = new ObservedNode(Given.Replica().WithSyncStandbys(0, "b"));
+        node.WithDcs(c => WithVoters(c, new(before, 5)));
+        node.Observe(given => given.WithCluster(c => WithVoters(c, new(after, term))).WithoutLeader());
+        Assert.Equal(votes, SyncElection.CountMissingVotes(node.View));
+        Assert.Equal(votes, SyncElection.CountMissingVotes(node.RestartAgent(given => given).View));
+
+        static ClusterState WithVoters(ClusterState cluster, DcsVoters voters) =>
+            cluster with
+            {
+                Mark = cluster.Mark with { Voters = voters },
+            };
+    }
+
     [Fact]
     public void RestartedAgentDoesNotTrustOutdatedSyncKey()
     {

@@ -68,6 +68,26 @@ public sealed class DcsSurveyTests
     }
 
     [Fact]
+    public async Task ReportsAFullEtcd_ToAUserOtherThanRoot()
+    {
+        await using var etcd = await EtcdServers.StartAsync(new() { QuotaBytes = 64 << 10 });
+        await etcd.EnableAuthAsync("agent", "secret");
+        await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            EtcdCtl.RunAsync(etcd.Hosts, "--user=agent:secret", "put", "/service/large", new string('x', 100 << 10))
+        );
+
+        var survey = await SurveyEtcdAsync(
+            new()
+            {
+                ["hosts"] = etcd.Hosts,
+                ["username"] = "agent",
+                ["password"] = "secret",
+            }
+        );
+        Assert.Equal(["NOSPACE"], survey.Alarms);
+    }
+
+    [Fact]
     public async Task DistinguishesAWrongEtcdPasswordFromAnOutage()
     {
         await using var etcd = await EtcdServers.StartAsync();

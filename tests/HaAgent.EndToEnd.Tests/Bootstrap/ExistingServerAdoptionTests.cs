@@ -62,7 +62,10 @@ public class ExistingServerAdoptionTests : ClusterTestBase
         Assert.Equal(0, validated.ExitCode);
 
         // The rules of initdb accept only local connections.
-        Assert.Matches(@"\Awarning: \S+: no rule accepts replication connections .*\n\z", validated.Err);
+        Assert.Matches(
+            @"\Awarning: \S+: no rule accepts replication connections .*\nwarning: etcd is a single server .*\n\z",
+            validated.Err
+        );
         await File.WriteAllTextAsync(
             file,
             text.Replace("  hosts: ", "  protocol: https\n  hosts: ", StringComparison.Ordinal),

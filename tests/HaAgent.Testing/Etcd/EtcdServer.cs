@@ -115,6 +115,15 @@ public sealed class EtcdServer : DcsServer
     /// <summary>Makes the first start join a running cluster, to which the member has been added.</summary>
     internal void JoinExistingCluster() => _arguments.AddRange(["--initial-cluster-state", "existing"]);
 
+    /// <summary>Restarts the member as the only one of its cluster, with the data that it has.</summary>
+    public async Task ForceNewClusterAsync()
+    {
+        await KillAsync();
+        _arguments.Add("--force-new-cluster");
+        Start();
+        await WaitUntilHealthyAsync();
+    }
+
     /// <summary>Changes the cluster token, so that the next restore or wipe creates a new cluster ID.</summary>
     public void UseAnotherClusterToken() => _arguments[_arguments.IndexOf("--initial-cluster-token") + 1] += "-new";
 

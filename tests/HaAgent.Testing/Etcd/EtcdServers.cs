@@ -51,12 +51,7 @@ public sealed class EtcdServers : DcsServers
     /// <param name="directory">The directory for the new member's data and log.</param>
     public async Task ReplaceAsync(EtcdServer old, string directory)
     {
-        var id = await GetMemberIdAsync(old);
-        await old.StopAsync();
-        await old.DisposeAsync();
-        _members.Remove(old);
-        await ChangeMembersAsync("remove", id);
-
+        await RemoveAsync(old);
         var (name, ports) = ($"{old.Name}-new", new EtcdPorts(Ports.Lease(), Ports.Lease(), Ports.Lease()));
         var peerUrl = $"http://127.0.0.1:{ports.Peer}";
         await ChangeMembersAsync("add", name, "--peer-urls", peerUrl);
@@ -74,19 +69,36 @@ public sealed class EtcdServers : DcsServers
         added.JoinExistingCluster();
         added.Start();
         await WaitUntilHealthyAsync();
-
-        // etcd refuses a change until its members have been connected for five seconds.
-        Task ChangeMembersAsync(params string[] arguments) =>
-            Eventually.HoldsAsync("etcd accepts the change", TimeSpan.FromSeconds(60), async () =>
-                (
-                    await CommandRunner.RunAsync(
-                        InstalledPrograms.EtcdCtl,
-                        ["--endpoints", Hosts, "member", .. arguments],
-                        TimeSpan.FromSeconds(30)
-                    )
-                ).ExitCode == 0
-            );
     }
+
+    /// <summary>Removes a member with <c>etcdctl member remove</c>.</summary>
+    public async Task RemoveAsync(EtcdServer old)
+    {
+        var id = await GetMemberIdAsync(old);
+        _members.Remove(old);
+        await using (old)
+        {
+            // The last two members are both needed for a quorum.
+            if (_members.Count > 1)
+            {
+                await old.StopAsync();
+            }
+
+            await ChangeMembersAsync("remove", id);
+        }
+    }
+
+    // etcd refuses a change until its members have been connected for five seconds.
+    private Task ChangeMembersAsync(params string[] arguments) =>
+        Eventually.HoldsAsync("etcd accepts the change", TimeSpan.FromSeconds(60), async () =>
+            (
+                await CommandRunner.RunAsync(
+                    InstalledPrograms.EtcdCtl,
+                    ["--endpoints", Hosts, "member", .. arguments],
+                    TimeSpan.FromSeconds(30)
+                )
+            ).ExitCode == 0
+        );
 
     public override JsonObject BuildAgentSection(string nodeName) =>
         new()

@@ -5,6 +5,18 @@ namespace HaAgent.Testing.Etcd;
 /// <summary>The options of the etcd cluster for a test.</summary>
 public sealed record EtcdSetup
 {
+    /// <summary>A server with etcd's default peer URL and token. All such servers have the same IDs.</summary>
+    public static EtcdSetup Standalone { get; } =
+        new()
+        {
+            Arguments =
+            [
+                "--initial-advertise-peer-urls=http://localhost:2380",
+                "--initial-cluster=etcd0=http://localhost:2380",
+                "--initial-cluster-token=etcd-cluster",
+            ],
+        };
+
     /// <summary>The number of members: 1 or 3.</summary>
     public int Members { get; init; } = 1;
 

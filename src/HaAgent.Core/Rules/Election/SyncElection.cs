@@ -171,21 +171,21 @@ internal static class SyncElection
     /// </summary>
     /// <remarks>
     /// Only the last leader knows whether the <c>/sync</c> that it remembers is newer than the one in the DCS, so every
-    /// other member needs a quorum under both versions. A node whose agent was down may have missed further changes,
-    /// and needs at least one vote.
+    /// other member needs a quorum under both versions. A node whose agent was down, or whose DCS lost its majority,
+    /// may have missed further changes, and needs at least one vote.
     /// </remarks>
     private static int CountMissingVotesAfterRollback(NodeView view)
     {
         var (remembered, rollback) = (view.State.Data.Record.Sync, view.State.Dcs.Rollback);
         var missing = CountMissingVotes(view, remembered);
-        if (rollback is { WasLeader: true, WasAgentDown: false } && remembered.Leader == view.Self)
+        if (rollback is { WasLeader: true, HasSeenLastChanges: true } && remembered.Leader == view.Self)
         {
             return missing;
         }
 
         var hadOtherMembers = remembered.IsActive && (remembered.Leader != view.Self || !remembered.Voters.IsEmpty);
         var lacksAnyVote =
-            rollback is not { WasAgentDown: false } && hadOtherMembers && !GetPeersVotingForThisNode(view).Any();
+            rollback is not { HasSeenLastChanges: true } && hadOtherMembers && !GetPeersVotingForThisNode(view).Any();
         return Math.Max(
             Math.Max(missing, CountMissingVotes(view, view.Cluster?.Sync ?? SyncState.Off)),
             lacksAnyVote ? 1 : 0

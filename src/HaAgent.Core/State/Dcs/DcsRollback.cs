@@ -24,6 +24,12 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
     /// </summary>
     public bool WasAgentDown { get; init; }
 
+    /// <summary>Whether only one of the DCS's servers is left. This node may have been cut off with that one.</summary>
+    public bool HasLostMajority { get; init; }
+
+    /// <summary>Whether this node is assumed to have seen the last changes before the rollback.</summary>
+    internal bool HasSeenLastChanges => !WasAgentDown && !HasLostMajority;
+
     /// <summary>
     /// The version of <c>/config</c> if the rollback restored an older configuration; otherwise null.
     /// </summary>
@@ -56,6 +62,7 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
             && config.Version.IsOlderThan(previous.ConfigVersion);
         return Create(current, at, evidence) with
         {
+            HasLostMajority = MayBeForced(previous.Mark, current.Mark),
             StaleConfigVersion = isConfigOlder ? current.ConfigVersion : null,
             StaleFailoverVersion =
                 current.Failover.IsPresent && current.Failover != previous.Failover ? current.Failover.Version : null,
@@ -114,6 +121,9 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
             StaleSyncVersion = current.Sync.IsActive ? current.Sync.Version : null,
         };
 
+    private static bool MayBeForced(DcsMark previous, DcsMark current) =>
+        previous.Voters is { } voters && current.Voters?.MayBeForcedFrom(voters) == true;
+
     private static string? FindEvidence(DcsMark previous, DcsMark current)
     {
         if (previous.ClusterId != 0 && previous.ClusterId != current.ClusterId)
@@ -123,7 +133,9 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
 
         if (!current.Version.IsOlderThan(previous.Version))
         {
-            return null;
+            return MayBeForced(previous, current)
+                ? "only one of its servers is left, which may lack the last writes; see docs/operate/lost-quorum.md"
+                : null;
         }
 
         return current.Version == DcsVersion.Absent

@@ -29,7 +29,7 @@ internal sealed class EtcdWatch(EtcdConnection connection, KeyCacheRefresher ref
         connection.RecordStatus(status);
         _lastFailure = EtcdErrors.ToDcsFailure(status);
         DcsLog.WatchEnded(connection.Log, refresher.Keys.Prefix, endpoint.ToString(), status.ToString());
-        if (EtcdErrors.Classify(status) == EtcdStatusKind.RetryOtherEndpoint)
+        if (EtcdErrors.Classify(status) != EtcdStatusKind.RetrySameEndpoint)
         {
             if (channel is not null)
             {

@@ -126,10 +126,11 @@ internal sealed class EtcdWatchSession(
             if (response.Canceled)
             {
                 // Possible causes are a compaction, a revoked permission or an expired token. The next session recovers
-                // by reading all keys again.
-                return GrpcStatus.Unconfirmed(
+                // by reading all keys again. Any cause but a compaction may be specific to this server.
+                var canceled = GrpcStatus.Unconfirmed(
                     $"etcd canceled the watch: {response.CancelReason} (compacted up to revision {response.CompactRevision})"
                 );
+                return response.CompactRevision > 0 ? canceled : canceled with { Origin = GrpcOrigin.Server };
             }
 
             events.AddRange(response.Events.Select(ToKeyChange));

@@ -1,7 +1,6 @@
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Etcd.Endpoints;
-using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Transport;
 
 namespace HaAgent.Dcs.Etcd.Caching;
@@ -19,8 +18,7 @@ internal sealed class HedgedRefresh(EtcdConnection connection, KeyCacheRefresher
     {
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(call.Cancellation);
         var reads = connection
-            .Endpoints.GetEndpoints()
-            .Where(endpoint => endpoint.Address.Scheme != EtcdOptions.SrvScheme)
+            .Endpoints.GetServers()
             .Select(endpoint => ReadAsync(new(endpoint, EtcdChannelKind.Bulk, new(call.Deadline, cancellation.Token))))
             .ToList();
         while (reads.Count > 0)

@@ -30,6 +30,7 @@ internal sealed record PrefixReadResult(ImmutableArray<StoredKey> Keys, Response
 internal sealed class KeyCacheRefresher(EtcdConnection connection, KeyCache cache, DcsKeys keys)
 {
     private long _missedChangeTicks;
+    private ulong _termOfVoters;
 
     public KeyCache Cache => cache;
 
@@ -50,6 +51,18 @@ internal sealed class KeyCacheRefresher(EtcdConnection connection, KeyCache cach
             return reply.Status;
         }
 
+        var readEpoch = connection.TermTracker.Epoch;
+        var rejection = await connection.Verifier.CheckReadAsync(range, attempt);
+        if ((rejection ?? await RefreshVotersAsync(range.Header, attempt)) is { } failure)
+        {
+            return failure;
+        }
+
+        if (connection.TermTracker.Epoch != readEpoch)
+        {
+            return GrpcStatus.Unconfirmed("etcd was replaced or restored after the read");
+        }
+
         ImmutableArray<StoredKey> stored = [.. range.Kvs.Select(key => EtcdRequests.ToStoredKey(key, keys.Prefix))];
         var read = new PrefixReadResult(stored, range.Header);
         if (cached.IsNewerThan(read.Header.Revision, read.Find))
@@ -61,12 +74,33 @@ internal sealed class KeyCacheRefresher(EtcdConnection connection, KeyCache cach
 
         var epoch = connection.TermTracker.Epoch;
         var answeredAt = connection.Now;
-        if (cache.Rebuild(stored, range.Header.Revision, epoch, range.Header.ClusterId))
+        if (cache.Rebuild(stored, range.Header.Revision, epoch, range.Header.ClusterId, connection.Voters))
         {
             Interlocked.Exchange(ref _missedChangeTicks, answeredAt.Ticks);
         }
 
         connection.Freshness.Confirm(sentAt);
         return read with { Epoch = epoch };
+    }
+
+    /// <summary>
+    /// Lists the members in each new Raft term, before the HA loop sees the keys. Only that list distinguishes
+    /// <c>--force-new-cluster</c> from an election.
+    /// </summary>
+    /// <returns>The error if the server has not responded. One that withholds the list remains usable.</returns>
+    private async Task<GrpcStatus?> RefreshVotersAsync(ResponseHeader read, EtcdAttempt attempt)
+    {
+        if (read.RaftTerm == Volatile.Read(ref _termOfVoters))
+        {
+            return null;
+        }
+
+        var reply = await connection.ListMembersAsync(attempt);
+        if (reply.IsOk)
+        {
+            Volatile.Write(ref _termOfVoters, read.RaftTerm);
+        }
+
+        return reply.Status.Origin == GrpcOrigin.Server ? null : reply.Status;
     }
 }

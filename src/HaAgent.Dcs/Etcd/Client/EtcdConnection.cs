@@ -5,7 +5,9 @@ using HaAgent.Dcs.Etcd.Endpoints;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
+using HaAgent.Dcs.Records;
 using HaAgent.Dcs.Transport;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Net;
@@ -65,7 +67,9 @@ internal sealed class EtcdConnection : DcsConnection
         _usesSockets = connect is null;
         _outages = new EtcdOutageDiagnosis(() => Now, log);
         Login = new EtcdLogin(options.User, options.SectionName, Notices, log);
-        Endpoints = new EtcdEndpoints(options.Endpoints, connect ?? Connect, random);
+        OpenChannel = connect ?? Connect;
+        Endpoints = new EtcdEndpoints(options.Endpoints, OpenChannel, random);
+        Verifier = new EndpointVerifier(this);
         if (options.Endpoints[0].Scheme == EtcdOptions.SrvScheme)
         {
             var discovery = new SrvDiscovery(options, new SrvResolver(options.NameServers), clock);
@@ -75,6 +79,14 @@ internal sealed class EtcdConnection : DcsConnection
 
     public EtcdEndpoints Endpoints { get; }
     public RaftTermTracker TermTracker { get; } = new();
+    public EndpointVerifier Verifier { get; }
+    public DcsKeys Keys => _options.Keys;
+
+    /// <summary>Creates a channel to an address. The caller owns it.</summary>
+    public Func<Uri, IGrpcChannel> OpenChannel { get; }
+
+    /// <summary>The voting members in the last member list; null if etcd has not revealed them.</summary>
+    public DcsVoters? Voters { get; private set; }
 
     /// <summary>
     /// Whether the list of etcd members must be fetched again. Set after an endpoint switch and after all endpoints
@@ -146,6 +158,11 @@ internal sealed class EtcdConnection : DcsConnection
                 var deadline = Instant.Min(started + plan.AttemptTimeout, call.Deadline);
                 var attempt = new EtcdAttempt(Endpoints.Current, channelKind, call with { Deadline = deadline });
                 var reply = await RunAuthenticatedAsync(operation, attempt);
+                if (EtcdErrors.MayBeRefusalOfOneMember(reply.Status))
+                {
+                    return Record(await TryOtherEndpointsAsync(operation, attempt with { Call = call }, reply.Status));
+                }
+
                 var statusKind = EtcdErrors.Classify(reply.Status);
                 if (statusKind is not (EtcdStatusKind.RetryOtherEndpoint or EtcdStatusKind.RetrySameEndpoint))
                 {
@@ -168,6 +185,65 @@ internal sealed class EtcdConnection : DcsConnection
         } while (await backoff.TryWaitAsync(call, Clock, NextJitter()));
 
         return Record(lastReply);
+    }
+
+    /// <summary>
+    /// Offers a refused operation to the other endpoints, and switches only to one that accepts it. A refusal by the
+    /// whole cluster must not move the renewals of the lease to an endpoint that may be down.
+    /// </summary>
+    private async Task<GrpcReply<T>> TryOtherEndpointsAsync<T>(
+        Func<EtcdAttempt, Task<GrpcReply<T>>> operation,
+        EtcdAttempt refused,
+        GrpcStatus refusal
+    )
+        where T : class
+    {
+        foreach (var other in Endpoints.GetServers().Where(other => other != refused.Endpoint))
+        {
+            if (Now >= refused.Call.Deadline || other.HasFailedSince(Now - Timing.RetryTimeout))
+            {
+                continue;
+            }
+
+            var call = refused.Call with { Deadline = Instant.Min(Now + AttemptTimeout, refused.Call.Deadline) };
+            var reply = await RunAuthenticatedAsync(operation, new(other, refused.Channel, call));
+            if (reply.IsOk)
+            {
+                SwitchFrom(refused.Endpoint, refusal, preferred: other);
+                return reply;
+            }
+
+            if (EtcdErrors.Classify(reply.Status) == EtcdStatusKind.RetryOtherEndpoint)
+            {
+                other.RecordFailure(Now, isLeaderChange: false);
+            }
+        }
+
+        return refusal;
+    }
+
+    /// <summary>Requests etcd's member list, and updates <see cref="Voters"/>.</summary>
+    public async Task<GrpcReply<MemberListResponse>> ListMembersAsync(EtcdAttempt attempt)
+    {
+        var reply = await CallAsync(EtcdMethods.MemberList, new MemberListRequest(), attempt);
+
+        // etcd's gRPC proxy may list itself instead, without a header.
+        if (reply.Message is { Header.RaftTerm: > 0 } list)
+        {
+            var ids = list.Members.Where(member => !member.IsLearner).Select(member => member.ID);
+            Voters = DcsVoters.From(ids, (long)list.Header.RaftTerm);
+        }
+
+        return reply;
+    }
+
+    /// <summary>Returns a random lease ID.</summary>
+    public long NextLeaseId()
+    {
+        lock (_random)
+        {
+            return _random.NextInt64(1, long.MaxValue);
+        }
     }
 
     /// <summary>
@@ -249,18 +325,13 @@ internal sealed class EtcdConnection : DcsConnection
 
         var knownTerm = TermTracker.Known;
         var allowedTime = attempt.Call.Deadline - Now;
-        var reply = await channel.UnaryAsync(
-            method,
-            request,
-            new GrpcCallOptions(allowedTime, token),
-            attempt.Call.Cancellation
-        );
+        var refusal = request is AuthenticateRequest ? null : await Verifier.CheckEndpointAsync(attempt, channel);
+        var options = new GrpcCallOptions(attempt.Call.Deadline - Now, token);
+        var reply = refusal ?? await channel.UnaryAsync(method, request, options, attempt.Call.Cancellation);
         if (reply.Message is not { } response)
         {
-            var isBroken =
-                reply.Status.Origin is GrpcOrigin.Deadline or GrpcOrigin.Transport
-                && IsEndpointFault(reply.Status, allowedTime);
-            if (isBroken || IsFormerUserRefused(channel, reply.Status))
+            var isOptional = request is StatusRequest or MemberListRequest;
+            if (NeedsNewConnection(reply.Status, allowedTime, isOptional) || IsFormerUserRefused(channel, reply.Status))
             {
                 attempt.Endpoint.DropChannel(channel);
             }
@@ -283,7 +354,7 @@ internal sealed class EtcdConnection : DcsConnection
         if (attempt.Endpoint.IsUnverified && TermTracker.IsOtherCluster(method.GetHeader(response)))
         {
             return GrpcStatus
-                .StaleMember("the reloaded address belongs to another etcd cluster")
+                .SeparateCluster("the reloaded address belongs to another etcd cluster")
                 .WithEndpoint(attempt.Endpoint);
         }
 
@@ -297,6 +368,7 @@ internal sealed class EtcdConnection : DcsConnection
         if (isLinearizableRead)
         {
             _outages.RecordSuccess();
+            attempt.Endpoint.RecordSuccess();
         }
 
         return reply;
@@ -344,7 +416,12 @@ internal sealed class EtcdConnection : DcsConnection
         // Discard the auth token, because it may be the cause of the failure. A token contains a Raft index, and a
         // restored etcd blocks any request with that token until its Raft log reaches that index.
         Login.ForgetToken();
-        if (Endpoints.TrySwitchFrom(endpoint, avoidFailedSince: Now - Timing.RetryTimeout))
+        SwitchFrom(endpoint, status, preferred: null);
+    }
+
+    private void SwitchFrom(EtcdEndpoint endpoint, GrpcStatus status, EtcdEndpoint? preferred)
+    {
+        if (Endpoints.TrySwitchFrom(endpoint, avoidFailedSince: Now - Timing.RetryTimeout, preferred))
         {
             MembersMayHaveChanged = true;
             DcsLog.EndpointSwitched(Log, endpoint.ToString(), Endpoints.Current.ToString(), status.ToString());
@@ -384,9 +461,22 @@ internal sealed class EtcdConnection : DcsConnection
         return reply;
     }
 
+    /// <param name="isOptional">Whether a healthy server or proxy may reject the request.</param>
+    private bool NeedsNewConnection(GrpcStatus status, TimeSpan allowedTime, bool isOptional) =>
+        status.Origin switch
+        {
+            GrpcOrigin.Deadline or GrpcOrigin.Transport => IsEndpointFault(status, allowedTime),
+
+            // Behind a load balancer, only a new connection can reach another member.
+            GrpcOrigin.Server when !isOptional => !DiscoversMembers
+                && EtcdErrors.Classify(status) == EtcdStatusKind.RetryOtherEndpoint
+                && !EtcdErrors.IsLeaderChange(status),
+            _ => false,
+        };
+
     /// <summary>etcd takes the user from the certificate with which the connection was opened.</summary>
     private bool IsFormerUserRefused(IGrpcChannel channel, GrpcStatus status) =>
-        EtcdErrors.Classify(status) is EtcdStatusKind.Refused or EtcdStatusKind.NeedsLogin
+        EtcdErrors.IsRefusal(status)
         && channel is GrpcNetChannel opened
         && opened.ClientSubject != _options.Tls?.ClientCertificate?.Subject;
 

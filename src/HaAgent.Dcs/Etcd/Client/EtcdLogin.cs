@@ -35,6 +35,9 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, DcsNotices n
     /// <summary>The token for the next call; null if there is none.</summary>
     public string? Token => _token;
 
+    /// <summary>The credentials in use; null if there are none.</summary>
+    public EtcdUser? User => _user;
+
     public bool HasUser => (_pendingUser ?? _user) is not null;
 
     /// <summary>

@@ -20,17 +20,18 @@ internal sealed class EtcdMemberRefresher(EtcdConnection connection)
 
     /// <summary>
     /// Refreshes the member list if a refresh is due: at startup, after each <see cref="RefreshInterval"/>,
-    /// and after an endpoint failure. The list is never refreshed if etcd is behind a proxy. Also checks
+    /// and after an endpoint failure. Behind a proxy, the list does not change the endpoints. Also checks
     /// the etcd version, unless that has been done. If a request fails, the next call retries it.
     /// </summary>
     public async Task RefreshIfDueAsync(EtcdAttempt attempt)
     {
-        if (connection.DiscoversMembers && (connection.MembersMayHaveChanged || connection.Now >= _nextRefreshAt))
+        if (connection.MembersMayHaveChanged || connection.Now >= _nextRefreshAt)
         {
             await RefreshAsync(attempt);
         }
 
         connection.PrefetchAddresses();
+        connection.Verifier.CompareInBackground(attempt.Endpoint, attempt.Call.Cancellation);
         if (!_isVersionChecked)
         {
             await CheckVersionAsync(attempt);
@@ -39,7 +40,7 @@ internal sealed class EtcdMemberRefresher(EtcdConnection connection)
 
     private async Task RefreshAsync(EtcdAttempt attempt)
     {
-        var reply = await connection.CallAsync(EtcdMethods.MemberList, new MemberListRequest(), attempt);
+        var reply = await connection.ListMembersAsync(attempt);
         if (reply.Message is not { } list)
         {
             return;
@@ -47,6 +48,11 @@ internal sealed class EtcdMemberRefresher(EtcdConnection connection)
 
         connection.MembersMayHaveChanged = false;
         _nextRefreshAt = connection.Now + RefreshInterval;
+        if (!connection.DiscoversMembers)
+        {
+            return;
+        }
+
         var otherMemberUrls = new List<Uri>();
         var memberCount = 0;
         foreach (var member in list.Members.Where(member => member.ClientURLs.Count > 0 && !member.IsLearner))

@@ -47,9 +47,14 @@ internal sealed class EtcdOutageDiagnosis(Func<Instant> getNow, ILogger log)
     private string DescribeCause()
     {
         var failures = _failures.Values;
-        if (failures.Any(status => EtcdErrors.Classify(status) is EtcdStatusKind.NeedsLogin or EtcdStatusKind.Refused))
+        if (failures.Any(EtcdErrors.IsRefusal))
         {
             return "it rejects the requests of this agent";
+        }
+
+        if (failures.Any(status => status.Origin == GrpcOrigin.SeparateCluster))
+        {
+            return "its addresses lead to separate clusters";
         }
 
         if (failures.Any(status => status.IsTlsFailure))

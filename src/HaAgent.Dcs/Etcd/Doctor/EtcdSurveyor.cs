@@ -47,6 +47,8 @@ internal sealed class EtcdSurveyor(EtcdOptions options, TimeProvider clock, Canc
         {
             Error = DescribeError(availability, probes),
             Command = BuildCommand(configured),
+            Split = await FindSplitAsync(probes),
+            IsLocalOnly = voters.Count == 1 && urls.All(url => url.IsLoopback),
             QuotaUsage = probes.Select(probe => probe.QuotaUsage).DefaultIfEmpty().Max(),
             IsOpen =
                 probes.Any(probe => probe is { Read.IsOk: true, IsAnonymous: true })
@@ -58,15 +60,22 @@ internal sealed class EtcdSurveyor(EtcdOptions options, TimeProvider clock, Canc
                 where probe.CertificateExpiry is not null
                 select (probe.Url.Authority, probe.CertificateExpiry.GetValueOrDefault()),
             ],
-            Alarms =
-            [
-                .. probes
-                    .SelectMany(probe => probe.Status?.Errors.AsEnumerable() ?? [])
-                    .Select(error => error.Split("alarm:") is [_, var alarm] ? alarm.Trim() : null)
-                    .OfType<string>()
-                    .Distinct(),
-            ],
+            Alarms = [.. probes.SelectMany(probe => probe.Alarms).Distinct()],
         };
+    }
+
+    private async Task<string?> FindSplitAsync(EndpointProbe[] probes)
+    {
+        var readable = probes.Where(probe => probe.Read.IsOk).Select(probe => probe.Url).ToList();
+        if (readable.Count < 2)
+        {
+            return null;
+        }
+
+        using var connection = new EtcdConnection(options, CacheTiming.Default, clock, new(), NullLogger.Instance);
+        var comparison = new EtcdComparison(connection, new(connection.Now + Timeout, cancellationToken));
+        var separate = await comparison.FindSeparateAsync(readable[0], readable);
+        return separate.Length == 0 ? null : EtcdComparison.Describe(separate);
     }
 
     private static DcsAvailability GetAvailability(EndpointProbe[] probes) =>
@@ -129,7 +138,7 @@ internal sealed class EtcdSurveyor(EtcdOptions options, TimeProvider clock, Canc
         var attempt = new EtcdAttempt(endpoint, EtcdChannelKind.Bulk, new(connection.Now + Timeout, cancellationToken));
         var expiry = ServerCertificateProbe.GetExpiryAsync(url, options.Tls?.CreateOptions(), clock);
 
-        // The read comes last, because it uses up the deadline if there is no quorum.
+        // The read follows the others, because it uses up the deadline if there is no quorum.
         var status = await CallAsync(EtcdMethods.Status, new StatusRequest());
         var members = await CallAsync(EtcdMethods.MemberList, new MemberListRequest());
         var read = await CallAsync(EtcdMethods.Range, EtcdRequests.Read(options.Keys.LeaderPath));
@@ -139,7 +148,22 @@ internal sealed class EtcdSurveyor(EtcdOptions options, TimeProvider clock, Canc
         var isAnonymous =
             connection.Login.Token is null
             && (url.Scheme == Uri.UriSchemeHttp || options.Tls?.ClientCertificate is null);
-        return new EndpointProbe(url, status.Message, members.Message, outcome, await expiry, isAnonymous);
+        return new EndpointProbe(url, status.Message, members.Message, outcome, await expiry, isAnonymous)
+        {
+            Alarms = await FindAlarmsAsync(),
+        };
+
+        // Some versions reveal the status only to root. Any user may list the alarms, but that needs a quorum.
+        async Task<IEnumerable<string>> FindAlarmsAsync()
+        {
+            if (status.Message is { } known)
+            {
+                return known.Errors.SelectMany(error => error.Split("alarm:", StringSplitOptions.TrimEntries).Skip(1));
+            }
+
+            var list = await CallAsync(EtcdMethods.Alarm, new() { Action = AlarmRequest.Types.AlarmAction.Get });
+            return list.Message?.Alarms.Select(entry => entry.Alarm.ToString().ToUpperInvariant()) ?? [];
+        }
 
         Task<GrpcReply<TResponse>> CallAsync<TRequest, TResponse>(
             GrpcMethod<TRequest, TResponse> method,
@@ -159,6 +183,8 @@ internal sealed class EtcdSurveyor(EtcdOptions options, TimeProvider clock, Canc
         bool IsAnonymous
     )
     {
+        public IEnumerable<string> Alarms { get; init; } = [];
+
         /// <summary>etcd has reported its quota since version 3.6.</summary>
         public double QuotaUsage => Status is { DbSizeQuota: > 0 } ? (double)Status.DbSize / Status.DbSizeQuota : 0;
 

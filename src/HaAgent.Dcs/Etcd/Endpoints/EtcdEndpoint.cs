@@ -16,12 +16,21 @@ internal enum EtcdChannelKind
     Bulk,
 }
 
+/// <summary>Whether two addresses lead to the same etcd cluster.</summary>
+internal enum EtcdRelation
+{
+    Unknown,
+    Same,
+    Separate,
+}
+
 /// <summary>The address of one etcd server and the gRPC channels to it, which are created on demand.</summary>
 internal sealed class EtcdEndpoint(Uri address, Func<Uri, IGrpcChannel> connect) : IDisposable
 {
     private readonly Lock _lock = new();
     private readonly IGrpcChannel?[] _channels = new IGrpcChannel?[2];
     private bool _disposed;
+    private volatile bool _isLeaderChangeRepeated;
     private Instant? _failedAt;
     private Instant? _leaderChangedAt;
 
@@ -30,6 +39,13 @@ internal sealed class EtcdEndpoint(Uri address, Func<Uri, IGrpcChannel> connect)
     /// <summary>Whether a reload has added the address, and it is not known to belong to the same cluster.</summary>
     public bool IsUnverified { get; set; }
 
+    /// <summary>The last conclusive result of a comparison with the endpoint in use.</summary>
+    public EtcdRelation Relation { get; set; }
+
+    public Instant NextComparisonAt { get; set; }
+
+    public void RecordSuccess() => _isLeaderChangeRepeated = false;
+
     /// <summary>Records a failed call.</summary>
     /// <param name="isLeaderChange">Whether the server aborted the call because it has a new Raft leader.</param>
     public void RecordFailure(Instant at, bool isLeaderChange)
@@ -37,7 +53,12 @@ internal sealed class EtcdEndpoint(Uri address, Func<Uri, IGrpcChannel> connect)
         lock (_lock)
         {
             _failedAt = at;
-            _leaderChangedAt = isLeaderChange ? at : _leaderChangedAt;
+
+            // Only the first report counts, so that a server that reports nothing else is eventually left.
+            if (isLeaderChange && !_isLeaderChangeRepeated)
+            {
+                (_leaderChangedAt, _isLeaderChangeRepeated) = (at, true);
+            }
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Model.Values;
 
@@ -50,12 +51,12 @@ internal sealed class EtcdEndpoints : IDisposable
     /// </summary>
     public int ServerCount => _serverCount;
 
-    /// <summary>Returns the endpoints for <see cref="All"/>.</summary>
-    public ImmutableArray<EtcdEndpoint> GetEndpoints()
+    /// <summary>Returns the endpoints for <see cref="All"/>, without the <c>srv://</c> placeholder.</summary>
+    public ImmutableArray<EtcdEndpoint> GetServers()
     {
         lock (_lock)
         {
-            return [.. _addresses.Select(GetOrAddEndpoint)];
+            return [.. _addresses.Where(url => url.Scheme != EtcdOptions.SrvScheme).Select(GetOrAddEndpoint)];
         }
     }
 
@@ -73,7 +74,7 @@ internal sealed class EtcdEndpoints : IDisposable
 
     /// <summary>
     /// Switches to the next endpoint, provided that <paramref name="endpoint"/> is still the current one and another
-    /// endpoint is known.
+    /// endpoint is known that may belong to the same cluster.
     /// </summary>
     /// <param name="avoidFailedSince">Endpoints that have failed since then are skipped, unless all have.</param>
     /// <param name="preferred">An endpoint that is known to work, or null.</param>
@@ -83,13 +84,22 @@ internal sealed class EtcdEndpoints : IDisposable
         CancellationTokenSource switchSource;
         lock (_lock)
         {
-            if (endpoint != _current || _addresses.Length < 2)
+            if (endpoint != _current)
             {
                 return false;
             }
 
             var index = _addresses.IndexOf(endpoint.Address);
-            var others = _addresses.Skip(index + 1).Concat(_addresses.Take(index)).Select(GetOrAddEndpoint);
+            var others = _addresses
+                .Skip(index + 1)
+                .Concat(_addresses.Take(index))
+                .Select(GetOrAddEndpoint)
+                .Where(other => other.Relation != EtcdRelation.Separate);
+            if (!others.Any())
+            {
+                return false;
+            }
+
             _current = others.FirstOrDefault(other => other == preferred)
                 ?? others.FirstOrDefault(other => !other.HasFailedSince(avoidFailedSince))
                 ?? others.First();

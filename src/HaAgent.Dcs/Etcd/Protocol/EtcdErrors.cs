@@ -54,7 +54,6 @@ internal static class EtcdErrors
             { Code: StatusCode.Unauthenticated or StatusCode.InvalidArgument or StatusCode.PermissionDenied } =>
                 EtcdStatusKind.NeedsLogin,
 
-            { Code: StatusCode.FailedPrecondition or StatusCode.Aborted } => EtcdStatusKind.RetrySameEndpoint,
             {
                 Code: StatusCode.ResourceExhausted
                     or StatusCode.OutOfRange
@@ -63,7 +62,7 @@ internal static class EtcdErrors
             } => EtcdStatusKind.Refused,
 
             // The remaining codes include Unavailable, DeadlineExceeded (the etcd member has lost its quorum or its
-            // leader) and Unknown ("not a primary lessor").
+            // leader), Unknown ("not a primary lessor") and FailedPrecondition (a learner, since etcd 3.6).
             _ => EtcdStatusKind.RetryOtherEndpoint,
         };
 
@@ -74,6 +73,17 @@ internal static class EtcdErrors
     public static bool IsLeaderChange(GrpcStatus status) =>
         status is { Origin: GrpcOrigin.Server, Code: StatusCode.Unavailable }
         && status.Message.Contains("etcdserver: leader changed", StringComparison.Ordinal);
+
+    /// <summary>Returns whether a server has rejected the request or its credentials.</summary>
+    public static bool IsRefusal(GrpcStatus status) =>
+        Classify(status) is EtcdStatusKind.Refused or EtcdStatusKind.NeedsLogin;
+
+    /// <summary>
+    /// Returns whether another member might accept a refused request. One member can be overloaded or misconfigured,
+    /// but the alarm <c>NOSPACE</c> applies to all. This is only a hint for the choice of an endpoint.
+    /// </summary>
+    public static bool MayBeRefusalOfOneMember(GrpcStatus status) =>
+        IsRefusal(status) && !status.Message.Contains("database space exceeded", StringComparison.Ordinal);
 
     public static DcsFailure ToDcsFailure(GrpcStatus status) =>
         status.Origin switch

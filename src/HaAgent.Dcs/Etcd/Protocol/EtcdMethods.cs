@@ -60,6 +60,11 @@ internal static class EtcdMethods
         response => response.Header
     );
 
+    public static readonly GrpcMethod<AlarmRequest, AlarmResponse> Alarm = new(
+        (invoker, request, options) => new Maintenance.MaintenanceClient(invoker).AlarmAsync(request, options),
+        response => response.Header
+    );
+
     public static readonly GrpcMethod<AuthenticateRequest, AuthenticateResponse> Authenticate = new(
         (invoker, request, options) => new Auth.AuthClient(invoker).AuthenticateAsync(request, options),
         response => response.Header

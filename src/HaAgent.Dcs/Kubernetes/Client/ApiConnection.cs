@@ -35,6 +35,7 @@ internal sealed partial class ApiConnection(
 
     /// <summary>The API servers that have not failed, for <c>bypass_api_service</c>. The first one is in use.</summary>
     private volatile Uri[] _servers = [];
+    private volatile bool _hasServerFailed;
     private bool _bypassesService = options.BypassesService;
 
     public KubernetesOptions Options { get; } = options;
@@ -76,11 +77,15 @@ internal sealed partial class ApiConnection(
             call.Cancellation
         );
         using var request = CreateRequest(method, path, body);
+
+        // Behind the Service, only a new connection can reach another API server.
+        request.Headers.ConnectionClose = _hasServerFailed;
         try
         {
             using var response = await _http.SendAsync(request, timer.Token);
             RecordRoundTrip(Now - sentAt);
             await ThrowIfFailedAsync(request, response, timer.Token);
+            _hasServerFailed = false;
             return Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(timer.Token));
         }
         catch (Exception e) when (IsNetworkError(e))
@@ -208,9 +213,11 @@ internal sealed partial class ApiConnection(
 
     private ApiException Record(HttpRequestMessage request, ApiException error)
     {
-        if (error is { IsConflict: false, IsPermanent: false })
+        // Even a denial can be specific to one server, for example while it starts.
+        if (!error.IsConflict)
         {
-            LastError = error;
+            LastError = error.IsPermanent ? LastError : error;
+            _hasServerFailed = true;
             _servers = Array.FindAll(_servers, server => server.Authority != request.RequestUri?.Authority);
         }
 

@@ -1,0 +1,164 @@
+using Etcdserverpb;
+using HaAgent.Dcs.Caching;
+using HaAgent.Dcs.Etcd.Endpoints;
+using HaAgent.Dcs.Etcd.Protocol;
+using HaAgent.Dcs.Grpc;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
+using Mvccpb;
+
+namespace HaAgent.Dcs.Etcd.Client;
+
+/// <summary>Keeps an agent from using more than one etcd cluster. See docs/adr/0102-one-etcd.md.</summary>
+internal sealed class EndpointVerifier(EtcdConnection connection)
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(9);
+    private static readonly TimeSpan RecheckInterval = TimeSpan.FromMinutes(5);
+
+    private readonly Lock _lock = new();
+    private Task _searching = Task.CompletedTask;
+    private Instant _nextSearchAt;
+
+    /// <summary>The addresses of separate clusters before a bootstrap; null until the first search has ended.</summary>
+    private volatile Uri[]? _separate;
+    private volatile bool _hasSeenCluster;
+    private volatile KeyValue? _initializeKey;
+    private Task _comparing = Task.CompletedTask;
+    private (long Epoch, string? Voters) _comparedCluster;
+
+    private string InitializePath => connection.Keys.GetPath(DcsRecord.Initialize);
+
+    private IEnumerable<EtcdEndpoint> Endpoints => connection.Endpoints.GetServers();
+
+    /// <summary>
+    /// Checks a read of all keys. An agent does not begin with an etcd that lacks the cluster while another address
+    /// leads to a separate etcd, because the other agents may be using that one.
+    /// </summary>
+    /// <returns>Null if the read is accepted; otherwise the reason to reject it.</returns>
+    public async Task<GrpcStatus?> CheckReadAsync(RangeResponse read, EtcdAttempt attempt)
+    {
+        var path = InitializePath;
+        var initializeKey = read.Kvs.FirstOrDefault(key => key.Key.ToStringUtf8() == path);
+        if (!_hasSeenCluster && initializeKey is null)
+        {
+            return await CheckBeforeBootstrapAsync(attempt);
+        }
+
+        if (attempt.Endpoint.Relation == EtcdRelation.Unknown)
+        {
+            attempt.Endpoint.Relation = EtcdRelation.Same;
+        }
+
+        (_initializeKey, _hasSeenCluster) = (initializeKey, true);
+        return null;
+    }
+
+    /// <summary>Checks an endpoint before a request is sent to it.</summary>
+    /// <returns>Null if it may be used; otherwise the reason why not.</returns>
+    public async ValueTask<GrpcStatus?> CheckEndpointAsync(EtcdAttempt attempt, IGrpcChannel channel)
+    {
+        if (attempt.Endpoint.Relation == EtcdRelation.Separate)
+        {
+            return GrpcStatus.SeparateCluster("the address belongs to another etcd cluster");
+        }
+
+        // If etcd has a single member, an address that could never be compared must at least have the same data.
+        var isSuspect = attempt.Endpoint.Relation == EtcdRelation.Unknown && connection.Voters is { Count: 1 };
+        if (!isSuspect || _initializeKey is not { } known)
+        {
+            return null;
+        }
+
+        var reply = await channel.UnaryAsync(
+            EtcdMethods.Range,
+            EtcdRequests.Read(InitializePath),
+            new GrpcCallOptions(attempt.Call.Deadline - connection.Now, connection.Login.Token),
+            attempt.Call.Cancellation
+        );
+        if (reply.Message is not { } read)
+        {
+            return reply.Status;
+        }
+
+        return read.Kvs.Contains(known)
+            ? null
+            : GrpcStatus.SeparateCluster("the address lacks the keys of the etcd that was in use");
+    }
+
+    /// <summary>
+    /// Starts the comparisons that are due. They must precede a switch, when the former endpoint no longer responds.
+    /// </summary>
+    public void CompareInBackground(EtcdEndpoint inUse, CancellationToken cancellationToken)
+    {
+        var others = Endpoints.Where(other => other != inUse);
+        var cluster = (connection.TermTracker.Epoch, connection.Voters?.Ids);
+        if (cluster != _comparedCluster)
+        {
+            // The members from before a recovery may return as a cluster of their own.
+            _comparedCluster = cluster;
+            foreach (var other in others.Where(other => other.Relation == EtcdRelation.Same))
+            {
+                (other.Relation, other.NextComparisonAt) = (EtcdRelation.Unknown, Instant.Zero);
+            }
+        }
+
+        if (_hasSeenCluster && _comparing.IsCompleted)
+        {
+            var due = others.Where(other => connection.Now >= other.NextComparisonAt);
+            _comparing = Task.WhenAll(due.Select(other => CompareAsync(inUse, other, cancellationToken)));
+        }
+    }
+
+    /// <remarks>The search outlasts the attempt, which may have too little time left to reach any address.</remarks>
+    private async Task<GrpcStatus?> CheckBeforeBootstrapAsync(EtcdAttempt attempt)
+    {
+        lock (_lock)
+        {
+            if (connection.Now >= _nextSearchAt)
+            {
+                _nextSearchAt = connection.Now + RetryInterval;
+                _searching = SearchAsync(attempt.Endpoint.Address);
+            }
+        }
+
+        if (_separate is null)
+        {
+            var delay = attempt.Call.Deadline.DelayFrom(connection.Now) / 2;
+            await _searching.WaitAsync(delay, connection.Clock, attempt.Call.Cancellation).IgnoreErrors();
+            attempt.Call.Cancellation.ThrowIfCancellationRequested();
+        }
+
+        return _separate switch
+        {
+            null => GrpcStatus.Unconfirmed("the addresses of etcd are being compared"),
+            [] => null,
+            var separate => GrpcStatus.SeparateCluster(
+                $"{EtcdComparison.Describe(separate)}; join the servers into one cluster, or correct the addresses"
+            ),
+        };
+    }
+
+    private async Task SearchAsync(Uri reference)
+    {
+        var comparison = new EtcdComparison(connection, new(connection.Now + Timeout, CancellationToken.None));
+        _separate = await comparison.FindSeparateAsync(reference, Endpoints.Select(endpoint => endpoint.Address));
+    }
+
+    private async Task CompareAsync(EtcdEndpoint inUse, EtcdEndpoint other, CancellationToken cancellationToken)
+    {
+        var comparison = new EtcdComparison(connection, new(connection.Now + Timeout, cancellationToken));
+        var relation = await comparison.CompareAsync(inUse.Address, other.Address);
+        other.NextComparisonAt = connection.Now + (relation == EtcdRelation.Same ? RecheckInterval : RetryInterval);
+        if (relation == EtcdRelation.Unknown || inUse.Relation == EtcdRelation.Separate)
+        {
+            return;
+        }
+
+        other.Relation = relation;
+        if (relation == EtcdRelation.Separate)
+        {
+            connection.Notices.Add($"{other} belongs to another etcd cluster than {inUse}, and is not used");
+        }
+    }
+}

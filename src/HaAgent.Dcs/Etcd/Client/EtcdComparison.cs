@@ -1,0 +1,125 @@
+using Etcdserverpb;
+using HaAgent.Dcs.Etcd.Endpoints;
+using HaAgent.Dcs.Etcd.Protocol;
+using HaAgent.Dcs.Grpc;
+using HaAgent.Dcs.Transport;
+
+namespace HaAgent.Dcs.Etcd.Client;
+
+/// <summary>Determines whether two addresses lead to the same etcd cluster. It writes no key.</summary>
+/// <remarks>
+/// It has its own channels and tokens, because those of one cluster, and its Raft term, do not apply to another.
+/// See docs/adr/0102-one-etcd.md.
+/// </remarks>
+internal sealed class EtcdComparison(EtcdConnection connection, DcsCall call)
+{
+    /// <summary>Much longer than any comparison.</summary>
+    private const int LeaseSeconds = 30;
+
+    /// <summary>Returns a clause that names the addresses of separate clusters.</summary>
+    public static string Describe(IEnumerable<Uri> separate) =>
+        $"{string.Join(", ", separate.Select(url => url.Authority))} do not belong to one etcd cluster";
+
+    /// <summary>Returns the reference and the addresses of other clusters; empty if none is proven to be one.</summary>
+    public async Task<Uri[]> FindSeparateAsync(Uri reference, IEnumerable<Uri> addresses)
+    {
+        var others = addresses.Except([reference]).ToList();
+        var relations = await Task.WhenAll(others.Select(other => CompareAsync(reference, other)));
+        var separate = others.Where((_, index) => relations[index] == EtcdRelation.Separate).ToList();
+        return separate.Count == 0 ? [] : [reference, .. separate];
+    }
+
+    public async Task<EtcdRelation> CompareAsync(Uri reference, Uri address)
+    {
+        using var other = new Server(connection, address, call);
+        if (await other.CallAsync(EtcdMethods.MemberList, new()) is not { } otherList)
+        {
+            return EtcdRelation.Unknown;
+        }
+
+        using var own = new Server(connection, reference, call);
+        if (await own.CallAsync(EtcdMethods.MemberList, new()) is not { } ownList)
+        {
+            return EtcdRelation.Unknown;
+        }
+
+        return ListsAsPeer(ownList, otherList.Header) && ListsAsPeer(otherList, ownList.Header)
+            ? EtcdRelation.Same
+            : await CompareContentAsync(own, other);
+    }
+
+    /// <remarks>Equal IDs prove nothing, because etcd derives them from its settings.</remarks>
+    private static bool ListsAsPeer(MemberListResponse list, ResponseHeader? peer) =>
+        peer is not null
+        && list.Header?.ClusterId == peer.ClusterId
+        && list.Header.MemberId != peer.MemberId
+        && list.Members.Any(member => member.ID == peer.MemberId);
+
+    private async Task<EtcdRelation> CompareContentAsync(Server own, Server other)
+    {
+        // Both need a quorum. Otherwise one may be a member that a restore has not reached yet.
+        var read = EtcdRequests.Read(connection.Keys.LeaderPath);
+        if (
+            await other.CallAsync(EtcdMethods.Range, read) is not { } earlier
+            || await own.CallAsync(EtcdMethods.Range, read) is not { } later
+        )
+        {
+            return EtcdRelation.Unknown;
+        }
+
+        return earlier.Header.ClusterId == later.Header.ClusterId
+            ? await CompareLeasesAsync(own, other)
+            : EtcdRelation.Separate;
+    }
+
+    private async Task<EtcdRelation> CompareLeasesAsync(Server own, Server other)
+    {
+        var grant = new LeaseGrantRequest { ID = connection.NextLeaseId(), TTL = LeaseSeconds };
+        var query = new LeaseTimeToLiveRequest { ID = grant.ID };
+        if (await own.CallAsync(EtcdMethods.LeaseGrant, grant) is null)
+        {
+            return EtcdRelation.Unknown;
+        }
+
+        if (await other.CallAsync(EtcdMethods.LeaseTimeToLive, query) is { GrantedTTL: > 0 })
+        {
+            return EtcdRelation.Same;
+        }
+
+        // That query is not linearizable, but a grant is: one cluster never grants the ID of an existing lease.
+        return await other.CallAsync(EtcdMethods.LeaseGrant, grant) is null
+            ? EtcdRelation.Unknown
+            : EtcdRelation.Separate;
+    }
+
+    private sealed class Server(EtcdConnection connection, Uri address, DcsCall call) : IDisposable
+    {
+        private readonly IGrpcChannel _channel = connection.OpenChannel(address);
+        private string? _token;
+
+        private GrpcCallOptions Options => new(call.Deadline - connection.Now, _token);
+
+        /// <summary>Sends a request, and logs in if etcd demands it. Returns null after any error.</summary>
+        public async Task<TResponse?> CallAsync<TRequest, TResponse>(
+            GrpcMethod<TRequest, TResponse> method,
+            TRequest request
+        )
+            where TRequest : class
+            where TResponse : class
+        {
+            var reply = await _channel.UnaryAsync(method, request, Options, call.Cancellation);
+            var mayNeedLogin = _token is null && reply.Status is { IsOk: false, Origin: GrpcOrigin.Server };
+            if (!mayNeedLogin || connection.Login.User is not { } user)
+            {
+                return reply.Message;
+            }
+
+            var login = new AuthenticateRequest { Name = user.Name, Password = user.Password };
+            var accepted = await _channel.UnaryAsync(EtcdMethods.Authenticate, login, Options, call.Cancellation);
+            _token = accepted.Message?.Token;
+            return _token is null ? null : await CallAsync(method, request);
+        }
+
+        public void Dispose() => _channel.Dispose();
+    }
+}
