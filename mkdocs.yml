@@ -68,6 +68,7 @@ nav:
       - Check the cluster with doctor: operate/doctor.md
       - Explain decisions: operate/why.md
       - DCS outages: operate/etcd-outages.md
+      - Lost quorum: operate/lost-quorum.md
   - Monitor:
       - Monitoring: operate/monitoring.md
       - Events and webhooks: operate/events.md

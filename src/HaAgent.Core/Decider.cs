@@ -111,7 +111,7 @@ public static class Decider
         ),
         new(
             "Hold",
-            "These rules apply during the cutover of a restore or a major upgrade, and to a node that has missed one.",
+            "These rules apply during the cutover of a restore or a major upgrade, and to a node that has missed one or uses an abandoned DCS.",
             HoldRules.AppliesTo,
             HoldRules.All
         ),

@@ -7,9 +7,14 @@ namespace HaAgent.Core.Node;
 /// <summary>Applies the hold and the generation of a cutover to this node. See docs/adr/0069-cutover.md.</summary>
 internal static class Generations
 {
-    /// <summary>Returns the hold of the operation, or the one that follows from a missed generation, or null.</summary>
+    /// <summary>Returns the hold of the operation, of a missed generation or of an abandoned DCS, or null.</summary>
     public static ClusterHold? GetHold(this NodeView view)
     {
+        if (view.UsesAbandonedDcs())
+        {
+            return new(view.State.Data.Record.Generation, Leader: "", StopsServers: true);
+        }
+
         // A hold that a restored DCS has brought back must not stop a server.
         var isObsolete = view.State.Dcs.Rollback is not null && view.IsRunning();
         if (

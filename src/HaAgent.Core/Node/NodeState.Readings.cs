@@ -44,6 +44,7 @@ public sealed partial record NodeState
         (state, view) => state.DiscardObsoleteEvidence(view),
         (state, view) => state.TrackLostWal(view),
         (state, view) => state.TrackDataRollback(view),
+        (state, view) => state.TrackRecovery(view),
         (state, view) => state.ApplyDcsSnapshot(view),
         (state, view) => state.TrackAbandonedInitializeKey(view.Cluster),
         (state, view) => state.TrackMembership(view),

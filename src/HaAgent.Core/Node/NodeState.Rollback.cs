@@ -86,6 +86,17 @@ public sealed partial record NodeState
         };
     }
 
+    private NodeState TrackRecovery(NodeView view)
+    {
+        if (view.Cluster?.Recovery is not { AbandonedDcs: var abandoned } || abandoned == Data.Record.AbandonedDcs)
+        {
+            return this;
+        }
+
+        var record = Data.Record with { AbandonedDcs = abandoned, PredatesRecovery = true };
+        return this with { Data = Data.WithRecord(record) };
+    }
+
     private bool IsRollbackOver(NodeView view, ClusterState cluster)
     {
         if (Dcs.Rollback is not { } rollback || cluster is not { Leader: { } key, LeaderMember: { } leader })
@@ -301,6 +312,8 @@ public sealed partial record NodeState
                 IsUnverified = record.IsUnverified && !hasAllCommits && MustStayUnverified(view, data, record.Sync),
                 HasNewerHistory = record.HasNewerHistory && !isLeading,
                 WasUnreadable = record.WasUnreadable && AcknowledgedWal.IsTracked(view) && !(isLeading || isCaughtUp),
+                PredatesRecovery =
+                    record.PredatesRecovery && view.Settings.Standby is null && !(isLeading || isCaughtUp),
                 AllowsTakeover = view.HasLeaderKey() && cluster.AllowsTakeover && Dcs.Rollback is null,
                 Upstream = GetLastUpstream(view, record),
                 KnownMembers = KnownMember.Update(record.KnownMembers, cluster),
@@ -464,7 +477,9 @@ public sealed partial record NodeState
             record.Acknowledged.Timeline == facts.Local.Timeline
             && !AcknowledgedWal.IsIn(facts.LeaderHistory, record.Acknowledged);
         var mayHaveLostCommits =
-            hasLostCommits || record.WasUnreadable || Dcs.Last?.Timelines.WasLeftByForce(facts.Local.Timeline) == true;
+            hasLostCommits
+            || record.MayAllWalBeAcknowledged
+            || Dcs.Last?.Timelines.WasLeftByForce(facts.Local.Timeline) == true;
         return Data.WithRecord(
             record with
             {

@@ -109,6 +109,7 @@ public enum ReasonId
     DirectoryDamaged,
     Held,
     GenerationMissed,
+    DcsAbandoned,
     DirectoryInvalidWhileLeading,
     BootstrapAbandoned,
     DirectoryEmptyInPause,

@@ -90,6 +90,7 @@ public static class ReasonText
             DirectoryEmptyWhileLeading => "released leader key voluntarily as data dir empty and currently leader",
             DirectoryIncomplete => "removing a data directory whose creation was interrupted",
             Held => "a restore or a major upgrade is replacing the data",
+            DcsAbandoned => "the cluster was recovered with another etcd, so PostgreSQL must not run under this one",
             GenerationMissed =>
                 "a restore, an upgrade or its rollback has made the local data obsolete, so PostgreSQL stays stopped",
             DirectoryDamaged =>

@@ -19,6 +19,7 @@ internal static class CommandRegistry
         new EditConfigCommand(),
         new EventsCommand(),
         new FailoverCommand(),
+        new RecoverCommand(),
         new FlushCommand(),
         new ForgetCommand(),
         new HaProxyConfigCommand(),

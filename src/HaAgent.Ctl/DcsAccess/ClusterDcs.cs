@@ -48,6 +48,13 @@ internal sealed class ClusterDcs(IOperatorDcs dcs, TimeProvider clock, Cancellat
             reading = await dcs.ReadFreshAsync(Deadline, cancellationToken);
         }
 
+        if (reading is DcsReading.Available { Cluster.IsAbandoned: true })
+        {
+            throw new CtlException(
+                $"The {dcs.Name} that responds at {dcs.Address} was abandoned in a recovery from a lost quorum. Run this command on the host that survived."
+            );
+        }
+
         return reading is DcsReading.Available available
             ? available.Cluster
             : throw new CtlException(

@@ -23,6 +23,10 @@ public interface IDcsBackend
     /// <summary>Creates a connection for <c>haagentctl</c>. It has no lease and does no background work.</summary>
     IOperatorDcs OpenForOperator(TimeProvider clock);
 
+    /// <summary>Like <see cref="OpenForOperator"/>, but connects only to the given server.</summary>
+    /// <returns>Null if the backend cannot distinguish two clusters of its DCS.</returns>
+    IOperatorDcs? OpenServer(string host, int port, TimeProvider clock) => null;
+
     /// <summary>Checks the settings against the servers, for <c>--validate-config</c>. Changes nothing.</summary>
     Task<DcsCheckResult> CheckServersAsync(TimeProvider clock, CancellationToken cancellationToken);
 }

@@ -41,4 +41,10 @@ internal sealed class EtcdBackend(EtcdOptions options) : IDcsBackend
 
         return new DcsCheckResult(errors) { IsLocalOnly = survey.IsLocalOnly };
     }
+
+    public IOperatorDcs OpenServer(string host, int port, TimeProvider clock)
+    {
+        var url = new UriBuilder(options.RequiresTls ? Uri.UriSchemeHttps : Uri.UriSchemeHttp, host, port).Uri;
+        return new EtcdOperatorDcs(options with { Endpoints = [url], DiscoverMembers = false }, clock);
+    }
 }

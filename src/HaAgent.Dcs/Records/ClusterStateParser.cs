@@ -59,6 +59,7 @@ internal static class ClusterStateParser
             DeposedVersion = Find(DcsKeys.Deposed)?.Version ?? DcsVersion.Absent,
             PoolerPause = PoolerPauseRecord.Read(Find(DcsKeys.PoolerPause), problems),
             PoolerPauseVersion = Find(DcsKeys.PoolerPause)?.Version ?? DcsVersion.Absent,
+            Recovery = RecoveryRecord.Read(Find(DcsKeys.Recovery), problems),
             Operations = ReadOperations(Find, last.Operations, problems),
             Mark = new DcsMark(clusterId, GetMarkVersion(byName.Values), voters),
             Epoch = epoch,

@@ -35,6 +35,7 @@ public sealed class DcsKeys
     internal const string Backup = "haagent/backup";
     internal const string Challenge = "haagent/challenge";
     internal const string Deposed = "haagent/deposed";
+    internal const string Recovery = "haagent/recovery";
 
     /// <summary>
     /// The key that held the leader's LSN before Patroni 2.1. It is read only if the <c>status</c> key is missing.
@@ -87,6 +88,7 @@ public sealed class DcsKeys
             DcsRecord.Backup => Backup,
             DcsRecord.Challenge => Challenge,
             DcsRecord.Deposed => Deposed,
+            DcsRecord.Recovery => Recovery,
             DcsRecord.Leader => Leader,
             _ => throw new System.Diagnostics.UnreachableException(),
         };

@@ -296,6 +296,7 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
     private static string DescribeJob(NodeView view, JobSpec job) =>
         job switch
         {
+            _ when view.UsesAbandonedDcs() => "an operator recovered the cluster with another etcd",
             _ when view.GetHold() is not null =>
                 $"an operator requested the {view.State.Dcs.Last?.Operations.Last?.Request.Kind.ToString().ToLowerInvariant()}",
             JobSpec.StopForHandover { ForShutdown: true } => $"the agent on {view.Self} was stopped",

@@ -65,6 +65,13 @@ internal static class Waits
         commands => commands.Reinit(fromLeader: false)
     );
 
+    public static readonly WaitEnd.Operator ReplacedDcs = new(
+        "A host has returned after a recovery from a lost quorum",
+        "The cluster continues with another etcd, so a leader of the old one would be a second primary",
+        "Run the playbook deploy. Without Ansible, stop the old etcd, configure the new one, and restart the agent.",
+        _ => AdviceCommands.RestartAgentAndServer()
+    );
+
     public static readonly WaitEnd.Operator UnsavedWal = new(
         "A repair would destroy WAL that cannot be saved",
         "The member may hold the only copy of WAL that the archive lacks, or haagent.diverged_wal.required is on",
@@ -90,6 +97,7 @@ internal static class Waits
         FormerStandbyCluster,
         ExcludedBySettings,
         UnusableData,
+        ReplacedDcs,
         UnsavedWal,
         StrictMode,
     ];
@@ -186,6 +194,7 @@ internal static class Waits
             WriteFaultWithoutCandidate or WriteFaultFailoverDisabled => FaultyPrimary,
             StillReceivingWal or PrimaryMayBeRunning => UnfencedPrimary,
             StandbyConfigLost => FormerStandbyCluster,
+            DcsAbandoned => ReplacedDcs,
             NotListedInFailsafe => UnlistedInFailsafe,
             NoFailoverTag or WatchdogUnusable or UnsupportedSettings => ExcludedBySettings,
             DirectoryInvalid

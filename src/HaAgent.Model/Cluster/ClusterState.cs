@@ -85,6 +85,12 @@ public sealed record ClusterState
     /// <summary>The version of <c>/haagent/pooler_pause</c>, even if its value is invalid.</summary>
     public DcsVersion PoolerPauseVersion { get; init; }
 
+    /// <summary>The last recovery from a lost quorum; null if the key is absent or unreadable.</summary>
+    public QuorumRecovery? Recovery { get; init; }
+
+    /// <summary>Whether this snapshot comes from the DCS that <see cref="Recovery"/> has replaced.</summary>
+    public bool IsAbandoned => Recovery?.AbandonedDcs == Mark.ClusterId;
+
     public OperationRecords Operations { get; init; } = OperationRecords.None;
 
     /// <summary>

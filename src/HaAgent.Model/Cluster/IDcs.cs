@@ -61,6 +61,7 @@ public enum DcsRecord
     Backup,
     Challenge,
     Deposed,
+    Recovery,
 
     /// <summary>Only for deleting an orphaned key; see <see cref="ClusterState.OrphanedLeaderVersion"/>.</summary>
     Leader,

@@ -221,6 +221,7 @@ internal static class CauseLinks
         [WalNotSaved] = [ServerDown, NotCandidate],
         [RepairFailing] = [ServerDown, NotCandidate],
         [CannotLead] = [NotCandidate],
+        [DcsAbandoned] = [ServerDown, NotCandidate],
         [GuardMissing] = [NotCandidate],
         [WalRemoved] = [ReplicationStalled, StartupStalled, NotStreaming, ServerDown],
         [WalMismatch] = [NoFailoverCandidate, ReplicationStalled, StartupStalled, NotStreaming, ServerDown],

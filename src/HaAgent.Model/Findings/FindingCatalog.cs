@@ -60,6 +60,7 @@ public static class FindingCatalog
     public static readonly FindingKind RepairFailing = Add("repair_failing", Failover);
     public static readonly FindingKind WalNotSaved = Add("wal_not_saved", Failover);
     public static readonly FindingKind CannotLead = Add("cannot_lead", Failover);
+    public static readonly FindingKind DcsAbandoned = Add("dcs_abandoned", Writes);
     public static readonly FindingKind GuardMissing = Add("guard_missing", Failover, Risk);
     public static readonly FindingKind TimingMargin = Add("timing_margin", Writes);
     public static readonly FindingKind TimingBlocked = Add("timing_blocked", Failover, Shared | InTable);

@@ -47,6 +47,18 @@ public sealed record NodeRecord
     /// </summary>
     public bool WasUnreadable { get; init; }
 
+    /// <summary>The last <see cref="QuorumRecovery.AbandonedDcs"/> that this node has seen; 0 if none.</summary>
+    public ulong AbandonedDcs { get; init; }
+
+    /// <summary>
+    /// Whether the data may have commits that the recovery from a lost quorum has left behind. This ends when the node
+    /// leads, has caught up with a leader, or gets other data.
+    /// </summary>
+    public bool PredatesRecovery { get; init; }
+
+    /// <summary>Whether diverged WAL must be kept even if it lies beyond <see cref="Acknowledged"/>.</summary>
+    public bool MayAllWalBeAcknowledged => WasUnreadable || PredatesRecovery;
+
     /// <summary>
     /// The timeline from which pg_rewind has copied files; unknown once the data is consistent or has been replaced.
     /// </summary>

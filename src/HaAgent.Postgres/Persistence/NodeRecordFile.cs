@@ -107,6 +107,8 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
             ["unverified"] = record.IsUnverified,
             ["newer_history"] = record.HasNewerHistory,
             ["was_unreadable"] = record.WasUnreadable,
+            ["abandoned_dcs"] = $"{record.AbandonedDcs:x}",
+            ["predates_recovery"] = record.PredatesRecovery,
             ["rewind_timeline"] = record.RewindingTo.Value,
             ["cluster_timeline"] = record.ClusterTimeline.Value,
             ["dcs_cluster_id"] = record.Dcs.ClusterId,
@@ -179,6 +181,8 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
             IsUnverified = root.GetProperty("unverified").GetBoolean(),
             HasNewerHistory = root.GetProperty("newer_history").GetBoolean(),
             WasUnreadable = root.IsTrue("was_unreadable"),
+            AbandonedDcs = QuorumRecovery.ParseId(root.GetText("abandoned_dcs")),
+            PredatesRecovery = root.IsTrue("predates_recovery"),
             RewindingTo = root.GetTimeline("rewind_timeline"),
             ClusterTimeline = ParseTimeline(root.GetProperty("cluster_timeline")),
             Dcs = new(

@@ -33,6 +33,11 @@ internal static class NodeProblem
     public static ImmutableArray<Finding> Find(NodeView view)
     {
         var commands = new AdviceCommands(view.Scope, view.Self);
+        if (view.UsesAbandonedDcs())
+        {
+            return [Report(view, DcsAbandoned, ReasonId.DcsAbandoned, view.Self).From(view.Self)];
+        }
+
         if (view.GetHold() is not null)
         {
             // Without a leader, the operation must be resumed instead.

@@ -14,6 +14,7 @@ internal static class AgentFeatures
         new Checks.CheckFeature(),
         new Doctor.DoctorFeature(),
         new Operations.OperationFeature(),
+        new Recovery.RecoveryFeature(),
         new Web.WebFeature(),
         new Routing.Kubernetes.KubernetesServiceFeature(),
         new Routing.HaProxy.HaProxyFeature(),

@@ -25,6 +25,8 @@ public sealed class NodeRecordFileTests
         HasNewerHistory = true,
         AllowsTakeover = true,
         WasUnreadable = true,
+        AbandonedDcs = ulong.MaxValue,
+        PredatesRecovery = true,
         RewindingTo = new(5),
         Acknowledged = new(new(2), new(0x7_0000_0028)),
         StandbyConfigVersion = new(12),

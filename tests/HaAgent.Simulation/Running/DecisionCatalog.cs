@@ -261,6 +261,11 @@ internal static class DecisionCatalog
         .. Kinds<JobSpec.Stop>(Held, GenerationMissed),
         .. Kinds<Decision.ReleaseLock>(Held, GenerationMissed),
         .. Kinds<Decision.Wait>(Held, GenerationMissed),
+        // The simulator has only one DCS. LostQuorumTests reaches these decisions.
+        .. Kinds<Decision.Fence>(DcsAbandoned),
+        .. Kinds<JobSpec.Stop>(DcsAbandoned),
+        .. Kinds<Decision.ReleaseLock>(DcsAbandoned),
+        .. Kinds<Decision.Wait>(DcsAbandoned),
         // More decisions of the write gate. Histories may reach them, but are not required to.
         .. Kinds<Decision.Fence>(DataBehind),
         .. Kinds<Decision.ReleaseLock>(

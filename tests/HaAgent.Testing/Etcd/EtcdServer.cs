@@ -127,6 +127,17 @@ public sealed class EtcdServer : DcsServer
     /// <summary>Changes the cluster token, so that the next restore or wipe creates a new cluster ID.</summary>
     public void UseAnotherClusterToken() => _arguments[_arguments.IndexOf("--initial-cluster-token") + 1] += "-new";
 
+    /// <summary>Replaces this member with an empty etcd that has no other members and a new cluster ID.</summary>
+    public async Task RestartAloneAsync()
+    {
+        await WipeAsync();
+        UseAnotherClusterToken();
+        var peerUrl = _arguments[_arguments.IndexOf("--initial-advertise-peer-urls") + 1];
+        _arguments[_arguments.IndexOf("--initial-cluster") + 1] = $"{Name}={peerUrl}";
+        Start();
+        await WaitUntilHealthyAsync();
+    }
+
     protected override ChildProcessSpec BuildProcessSpec() =>
         new(InstalledPrograms.Etcd, _arguments)
         {

@@ -144,6 +144,15 @@ public sealed class DcsRecordedSampleTests
         );
 
     [Fact]
+    public void KeepsRecovery() =>
+        AssertKey(
+            "haagent/recovery",
+            new QuorumRecovery(0xcdf818194e3a8c32, ["10.0.0.1:2379"]),
+            RecoveryRecord.Write,
+            cluster => cluster.Recovery
+        );
+
+    [Fact]
     public void KeepsPoolerPause() =>
         AssertKey(
             "haagent/pooler_pause",

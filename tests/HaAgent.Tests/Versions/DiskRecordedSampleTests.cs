@@ -63,6 +63,8 @@ public sealed class DiskRecordedSampleTests : IDisposable
             IsUnverified = true,
             HasNewerHistory = true,
             WasUnreadable = true,
+            AbandonedDcs = 0xcdf818194e3a8c32,
+            PredatesRecovery = true,
             RewindingTo = new(5),
             StandbyConfigVersion = new(12),
             HasLostStandbyConfig = true,

@@ -107,6 +107,7 @@ def describe_host(module):
     source_dir = module.params["source_dir"]
     return {
         "record": read_json(state_dir, "host.json"),
+        "recovery": {"number": 0, **read_json(state_dir, "recovery.json")},
         "system_id": read_system_id(data_dir),
         "version": read_text(data_dir, "PG_VERSION"),
         "data_dirs": find_data_dirs(own_dirs),

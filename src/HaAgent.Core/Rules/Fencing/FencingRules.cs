@@ -32,6 +32,7 @@ internal static class FencingRules
     [
         new("F10", "Wait while PostgreSQL is being fenced.", WaitForFencing),
         new("F15", "Fence PostgreSQL if it still runs after the lease guard has fired.", FenceIfGuardFired),
+        new("F17", "Fence a primary whose DCS was abandoned in a recovery, even during a pause.", FenceIfDcsAbandoned),
         Rule.Automatic(
             "F20",
             "Fence a primary whose leader lock could not be confirmed after an agent restart or a pause.",
@@ -85,6 +86,9 @@ internal static class FencingRules
             ? new Fence(view.At, ReasonId.GuardFired)
             : null;
     }
+
+    private static Decision? FenceIfDcsAbandoned(NodeView view) =>
+        IsSubjectToFencing(view) && view.UsesAbandonedDcs() ? new Fence(view.At, ReasonId.DcsAbandoned) : null;
 
     private static Decision? FenceIfLockUnconfirmed(NodeView view)
     {

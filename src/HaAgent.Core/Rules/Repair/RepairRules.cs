@@ -381,7 +381,7 @@ internal static class RepairRules
 
         var acknowledged = view.State.Data.Record.Acknowledged;
         return view.Cluster?.Timelines.WasLeftByForce(view.GetDirectoryTimeline()) == true
-            || view.State.Data.Record.WasUnreadable
+            || view.State.Data.Record.MayAllWalBeAcknowledged
             || (acknowledged.Lsn.IsKnown && !AcknowledgedWal.IsIn(view.Cluster?.History ?? [], acknowledged));
     }
 

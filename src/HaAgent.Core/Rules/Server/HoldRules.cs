@@ -8,12 +8,12 @@ using static HaAgent.Core.Decisions.Decision;
 
 namespace HaAgent.Core.Rules.Server;
 
-/// <summary>Rules for a node whose data a restore or a major upgrade replaces. Fencing remains in force.</summary>
+/// <summary>Rules for a node whose data a restore, an upgrade or a recovery replaces. Fencing still applies.</summary>
 internal static class HoldRules
 {
     public static readonly ImmutableArray<Rule> All =
     [
-        new("N10", "Stop PostgreSQL when the cutover has begun.", StopServer),
+        new("N10", "Stop PostgreSQL when the cutover has begun, or if the DCS is abandoned.", StopServer),
         new("N20", "Release the leader lock unless this node creates the new data.", ReleaseLeaderLock),
         new("N90", "Do not start, repair or promote PostgreSQL, and stay out of the election.", WaitForNewData),
     ];
@@ -24,7 +24,7 @@ internal static class HoldRules
 
     private static Decision? StopServer(NodeView view) =>
         view.IsRunning() && view.GetHold() is { StopsServers: true }
-            ? new StartJob(new JobSpec.Stop("stopping for a restore or an upgrade"), GetReason(view))
+            ? new StartJob(new JobSpec.Stop("stopping for a restore, an upgrade or a recovery"), GetReason(view))
             : null;
 
     private static Decision? ReleaseLeaderLock(NodeView view) =>
@@ -34,6 +34,13 @@ internal static class HoldRules
 
     private static Decision? WaitForNewData(NodeView view) => new Wait(GetReason(view));
 
-    private static ReasonId GetReason(NodeView view) =>
-        view.IsCuttingOver() ? ReasonId.Held : ReasonId.GenerationMissed;
+    private static ReasonId GetReason(NodeView view)
+    {
+        if (view.UsesAbandonedDcs())
+        {
+            return ReasonId.DcsAbandoned;
+        }
+
+        return view.IsCuttingOver() ? ReasonId.Held : ReasonId.GenerationMissed;
+    }
 }

@@ -72,6 +72,7 @@ public sealed record DataEvidence
                 IsUnverified = true,
                 HasNewerHistory = false,
                 WasUnreadable = false,
+                PredatesRecovery = false,
                 RewindingTo = default,
             }
         );

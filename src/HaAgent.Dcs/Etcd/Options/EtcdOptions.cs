@@ -13,7 +13,7 @@ namespace HaAgent.Dcs.Etcd.Options;
 /// The settings that an agent or <c>haagentctl</c> uses to access the keys of one cluster in etcd. See
 /// docs/configure/etcd.md.
 /// </summary>
-public sealed class EtcdOptions
+public sealed record EtcdOptions
 {
     /// <summary>The URI scheme of the placeholder endpoint for SRV discovery.</summary>
     internal const string SrvScheme = "srv";

@@ -38,7 +38,17 @@ internal static class HoldExamples
             "The node was down during a restore, and there is no leader",
             With(Given.Stopped().WithoutLeader(), Restored)
         ),
+        Expect<Decision.Fence>(ReasonId.DcsAbandoned, "The primary's DCS is abandoned", Abandon(Given.Primary())),
+        Expect<JobSpec.Stop>(ReasonId.DcsAbandoned, "The replica's DCS is abandoned", Abandon(Given.Replica())),
+        Expect<Decision.Wait>(
+            ReasonId.DcsAbandoned,
+            "The abandoned DCS has no leader",
+            Abandon(Given.Stopped().WithoutLeader())
+        ),
     ];
+
+    private static Given Abandon(Given given) =>
+        given.WithCluster(cluster => cluster with { Mark = new(7, new(100)), Recovery = new(7, []) });
 
     private static Given With(Given given, LastingState record) =>
         given.WithCluster(cluster => cluster with { Operations = OperationRecords.None with { State = record } });

@@ -206,6 +206,13 @@ argument_specs:
       haagent_delete_data:
         description: The name of that host again, to delete its data directory.
 
+  recover:
+    short_description: Make the only surviving member writable after etcd has lost its quorum
+    options:
+      haagent_lost:
+        description: The hosts that are switched off, separated by commas. They must still be in the group.
+        required: true
+
   remove_cluster:
     short_description: Stop the cluster, and delete its secrets and its keys in the DCS
     options:

@@ -1,6 +1,14 @@
 ---
+- name: Prepare the hosts that have returned after a recovery
+  ansible.builtin.include_tasks: rejoin.yml
+  when: _haagent_returned | length > 0
+
 - name: Install the packages
   ansible.builtin.import_tasks: packages.yml
+
+- name: Record that this host belongs to the recovered cluster
+  ansible.builtin.include_tasks: recovery_record.yml
+  when: _haagent_recovery.number > 0
 
 - name: Install the certificates
   ansible.builtin.import_tasks: certificates.yml

@@ -6,7 +6,7 @@
   changed_when: false
   failed_when: false
   check_mode: false
-  when: "'haagent' in _haagent_host.active"
+  when: "'haagent' in _haagent_host.active and inventory_hostname not in _haagent_returned"
 
 - name: List the drained members
   ansible.builtin.command: "{{ _haagent_ctl }} list"
@@ -22,7 +22,7 @@
   changed_when: false
   failed_when: false
   check_mode: false
-  when: _haagent_host.has_etcd_data
+  when: _haagent_host.has_etcd_data and inventory_hostname not in _haagent_returned
 
 - name: Look for the software watchdog
   ansible.builtin.command: modprobe --dry-run softdog

@@ -16,11 +16,17 @@
     state: absent
   loop: >-
     {{ [_haagent_etcd_dir, _haagent_state_dir ~ '/secrets.json', '/etc/haagent/etcd-initial.env', '/etc/haagent/tls',
-        '/var/lib/haagent-backup/.ssh']
+        '/var/lib/haagent-backup/.ssh', _haagent_recovery_file]
        + (['/etc/haagent/haagent.yml', '/etc/haagent/passwords', _haagent_home ~ '/pgpass', _haagent_source_config]
           if 'haagent' in _haagent_leaving_record.installed else [])
        + (['/etc/pgbouncer/userlist.txt'] if 'pgbouncer' in _haagent_leaving_record.installed else [])
        + (['/etc/pgbackrest/pgbackrest.conf', '/etc/pgbackrest/id_ecdsa'] if 'pgbackrest' in _haagent_leaving_record.installed else []) }}
+
+# A later cluster on this host counts its recoveries from the beginning.
+- name: Delete the data of abandoned etcd clusters
+  ansible.builtin.shell:
+    cmd: rm -r {{ _haagent_etcd_dir }}.before-recovery-*
+    removes: "{{ _haagent_etcd_dir }}.before-recovery-*"
 
 - name: Delete the data
   when: haagent_delete_data != '' and 'haagent' in _haagent_leaving_record.components

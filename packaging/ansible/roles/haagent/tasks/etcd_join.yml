@@ -11,10 +11,11 @@
       vars:
         _haagent_etcd_pattern: https://{{ _haagent_host.address }}:{{ _haagent_ports.etcd_peer }}
 
+    # A learner that fails to start does not count toward the quorum.
     # etcd refuses this until its members have been connected for five seconds.
     - name: Announce the new member of etcd
       ansible.builtin.command: >-
-        {{ _haagent_etcd_remote }} member add {{ inventory_hostname }}
+        {{ _haagent_etcd_remote }} member add {{ inventory_hostname }} --learner
         --peer-urls https://{{ _haagent_host.address }}:{{ _haagent_ports.etcd_peer }}
       register: _haagent_etcd_added
       until: "'unhealthy cluster' not in _haagent_etcd_added.stderr"

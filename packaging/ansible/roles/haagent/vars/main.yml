@@ -36,6 +36,14 @@ _haagent_interface: >-
   {{ ansible_facts.values() | select('mapping') | selectattr('ipv4.address', 'defined')
      | selectattr('ipv4.address', '==', _haagent_host.address) | map(attribute='device') | first }}
 
+# The last recovery from a lost quorum. A returned host has missed it, so its etcd belongs to the abandoned cluster.
+_haagent_recovery_file: "{{ _haagent_state_dir }}/recovery.json"
+_haagent_recovery: "{{ _haagent_hosts.values() | map(attribute='recovery') | sort(attribute='number') | last }}"
+_haagent_recovered: >-
+  {{ _haagent_hosts.values() | selectattr('recovery.number', '==', _haagent_recovery.number) | map(attribute='name') | list }}
+_haagent_returned: >-
+  {{ (_haagent_with_etcd_data + _haagent_with_data | map(attribute='name') | list) | difference(_haagent_recovered) }}
+
 # The members, as tasks/wait.yml has last listed them.
 _haagent_listed: "{{ (_haagent_list.stdout or '[]') | from_json }}"
 _haagent_running: "{{ _haagent_listed | selectattr('State', 'in', ['running', 'streaming', 'in archive recovery']) | list }}"

@@ -1,0 +1,20 @@
+namespace HaAgent.Core.Node;
+
+/// <summary>Recognizes the DCS that a recovery has replaced. See docs/adr/0103-lost-quorum.md.</summary>
+internal static class AbandonedDcs
+{
+    /// <summary>Returns whether the last DCS that this node has read, even before a restart, is abandoned.</summary>
+    public static bool UsesAbandonedDcs(this NodeView view)
+    {
+        var (cluster, record) = (view.Cluster ?? view.State.Dcs.Last, view.State.Data.Record);
+        if (cluster is { IsAbandoned: true })
+        {
+            return true;
+        }
+
+        // A later cluster on the same hosts can have an etcd with the same ID.
+        return record.AbandonedDcs != 0
+            && record.AbandonedDcs == (cluster?.Mark ?? record.Dcs).ClusterId
+            && record.SystemIdentifier == view.Directory()?.SystemIdentifier;
+    }
+}

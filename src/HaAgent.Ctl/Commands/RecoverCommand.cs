@@ -1,0 +1,263 @@
+using System.Text.Json.Nodes;
+using HaAgent.Client.Members;
+using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Members;
+using HaAgent.Ctl.Recovery;
+using HaAgent.Ctl.Sql;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Operations;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Ctl.Commands;
+
+/// <summary><c>recover</c>: makes the local member writable after etcd has lost its quorum permanently.</summary>
+internal sealed class RecoverCommand : CtlCommand
+{
+    /// <summary>Writes WAL, so the commit waits like any other, but leaves nothing and fires no trigger.</summary>
+    private const string TestWrite = "SELECT pg_catalog.lo_unlink(pg_catalog.lo_create(0))";
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>The time for the start and the promotion, in addition to the agent's wait of one <c>ttl</c>.</summary>
+    private static readonly TimeSpan PromotionTimeout = TimeSpan.FromMinutes(2);
+
+    private static readonly OptionSpec Lost = new(
+        ["--lost"],
+        OptionKind.Text,
+        "A host that is switched off, optionally with the client port of its etcd. Repeat it for each host.",
+        "ADDRESS"
+    );
+
+    private static readonly OptionSpec OldEtcd = new(
+        ["--old-etcd"],
+        OptionKind.Text,
+        "The cluster ID of the etcd that you have replaced. Without it, nothing is changed.",
+        "ID"
+    );
+
+    public override CommandSpec Spec { get; } =
+        new(
+            "recover",
+            "Make the only surviving member writable after etcd has lost its quorum.",
+            [],
+            [Lost, OldEtcd, CommonOptions.Force, CommonOptions.Help]
+        )
+        {
+            Topic = CommandTopic.Leadership,
+            Details = ["Run this command on the surviving host, with the configuration file of its agent."],
+            Examples =
+            [
+                new CommandExample(
+                    "recover --lost 10.0.0.1 --lost 10.0.0.2",
+                    "Show the possible loss and the next steps."
+                ),
+            ],
+        };
+
+    public override async Task RunAsync(ParsedArguments args, CtlContext context)
+    {
+        var name = ValueParsers.GetText(context.Settings.Configuration["name"]);
+        if (name is null || !Uri.TryCreate(context.Settings.FindLocalApiUrl(), UriKind.Absolute, out var api))
+        {
+            throw new CtlException("The configuration lacks name or restapi. Give the agent's file with -c.");
+        }
+
+        var lost = new LostHosts(context, api, args.GetAll(Lost));
+        var record = SurvivorRecord.Read(context.Settings);
+        var self = new Member { Name = new(name), ApiUrl = api.OriginalString };
+        var (report, reading) = (MemberSurvey.FetchAsync(context, self), TryReadAsync(context));
+        await Task.WhenAll(lost.RequireOffAsync(record.Members.Where(other => other.Name != self.Name)), reading);
+        if (args.GetText(OldEtcd) is not { } givenId)
+        {
+            RequireLostQuorum(await reading, record);
+            PrintPossibleLoss(context, await report, record);
+            PrintNextSteps(context, lost, record);
+            return;
+        }
+
+        lost.RequireUnconfigured();
+        var oldId = CheckOldId(await context.Dcs.ReadAsync(), givenId, record.DcsClusterId);
+        PrintPossibleLoss(context, await report, record);
+        await context.ConfirmAsync(
+            "Are the lost hosts switched off, and do you accept the loss?",
+            "Nothing was changed."
+        );
+        var recovery = RecoveryRecord.Write(new(oldId, [.. lost.EtcdAddresses]));
+        await context.Dcs.WriteOrFailAsync(DcsRecord.Recovery, recovery, expected: null, "the recovery");
+        await EndDrainAsync(context, record.State, self.Name);
+        await MakeWritableAsync(context, await report);
+    }
+
+    private static async Task<ClusterState?> TryReadAsync(CtlContext context)
+    {
+        try
+        {
+            return await context.Dcs.ReadAsync();
+        }
+        catch (CtlException)
+        {
+            return null;
+        }
+    }
+
+    private static void RequireLostQuorum(ClusterState? cluster, SurvivorRecord record)
+    {
+        if (cluster?.Leader is not null || cluster?.Mark.ClusterId == record.DcsClusterId)
+        {
+            throw new CtlException("etcd has a quorum, so no recovery is needed. If there is no leader, use failover.");
+        }
+
+        if (cluster is null && record.AbandonedDcs != 0 && record.AbandonedDcs == record.DcsClusterId)
+        {
+            throw new CtlException("A recovery has already replaced this member's etcd. Use the new etcd.");
+        }
+    }
+
+    private static ulong CheckOldId(ClusterState cluster, string givenId, ulong recordedId)
+    {
+        var oldId = QuorumRecovery.ParseId(givenId);
+        if (oldId == cluster.Mark.ClusterId)
+        {
+            throw new CtlException(
+                "etcd still has the old cluster ID, so returning hosts could not be fenced. Start it empty, with a new --initial-cluster-token."
+            );
+        }
+
+        // The agent records the new ID once it leads.
+        var expectedId = recordedId == cluster.Mark.ClusterId ? cluster.Recovery?.AbandonedDcs ?? 0 : recordedId;
+        return oldId != 0 && (expectedId == oldId || expectedId == 0)
+            ? oldId
+            : throw new CtlException($"--old-etcd is '{givenId}', which is not the cluster ID of the old etcd.");
+    }
+
+    private static void PrintPossibleLoss(CtlContext context, MemberReport survivor, SurvivorRecord record)
+    {
+        var (terminal, name) = (context.Terminal, survivor.Name);
+        var end = survivor.Answer is { } answer ? new WalPosition(answer.Timeline, answer.Position) : record.Position;
+        terminal.WriteLine(
+            end.Lsn.IsKnown
+                ? $"{name} has the WAL at least up to {end.Lsn} on timeline {end.Timeline}."
+                : $"The WAL position of {name} is unknown."
+        );
+        if (survivor.Document.GetText("xlog", "replayed_timestamp") is { } time)
+        {
+            terminal.WriteLine($"Its last replayed commit is from {PrintableText.Excerpt(time)}.");
+        }
+
+        terminal.WriteLine(
+            record.WasSynchronous(name)
+                ? $"May be lost: commits that the others made after losing contact with {name}. It has the earlier synchronous commits."
+                : $"May be lost: all commits that {name} has not received, even acknowledged ones."
+        );
+        terminal.WriteLine("The recovery ends a pause and a drain, and turns synchronous_mode_strict off.");
+    }
+
+    private static void PrintNextSteps(CtlContext context, LostHosts lost, SurvivorRecord record)
+    {
+        var options = string.Concat(lost.EtcdAddresses.Select(address => $"--lost {address} "));
+        var id = record.DcsClusterId == 0 ? "ID (the cluster-id in the old etcd's log)" : $"{record.DcsClusterId:x}";
+        context.Terminal.WriteLine(
+            $"""
+            Nothing was changed. To continue:
+            1. Stop the agent. Start an empty etcd with a new --initial-cluster-token, not with --force-new-cluster.
+            2. List only that etcd in the agent's configuration, and start the agent.
+            3. Run: {context.ProgramName} recover {options}--old-etcd {id}
+            """
+        );
+    }
+
+    private static async Task EndDrainAsync(CtlContext context, LastingState state, NodeName name)
+    {
+        if (state.IsDrained(name))
+        {
+            var next = state.WithNextRevision(context.Clock.GetUtcNow()) with { Drained = [], Hold = null };
+            await context.Dcs.WriteOrFailAsync(DcsRecord.LastingState, next.ToJson(), expected: null, "the change");
+        }
+    }
+
+    private static async Task MakeWritableAsync(CtlContext context, MemberReport survivor)
+    {
+        var ttl = TimeSpan.FromSeconds(survivor.Document.GetInteger("haagent", "timing", "ttl") ?? 0);
+        var deadline = Instant.Now(context.Clock) + ttl + PromotionTimeout;
+        context.Terminal.WriteLine($"Waiting for {survivor.Name} to accept writes. This takes about one ttl.");
+        while (await AdvanceAsync(context, survivor.Name) is { } obstacle)
+        {
+            if (Instant.Now(context.Clock) >= deadline)
+            {
+                throw new CtlException(
+                    $"No write has succeeded on {survivor.Name}: {obstacle}. Remove the cause, and run this command again."
+                );
+            }
+
+            await context.SleepAsync(PollInterval);
+        }
+
+        context.Terminal.WriteLine($"Success: {survivor.Name} is the primary, and has committed a test write.");
+    }
+
+    /// <summary>Takes the next step. Each one can be repeated.</summary>
+    /// <returns>What is still missing; null after a successful write.</returns>
+    private static async Task<string?> AdvanceAsync(CtlContext context, NodeName name)
+    {
+        var cluster = await context.Dcs.ReadAsync();
+        if (cluster.FindMember(name) is not { } member)
+        {
+            return "its agent has not registered in the new etcd";
+        }
+
+        if (ClusterConfig.From(cluster) is { Modes.IsPaused: true } or { Settings.Sync.IsStrict: true })
+        {
+            var patch = new JsonObject { ["pause"] = null, ["synchronous_mode_strict"] = null };
+            var reply = await context.Api.SendAsync(HttpMethod.Patch, member, "config", patch);
+            return $"the cluster is paused or in strict mode (status of the change: {reply.Status})";
+        }
+
+        if (cluster.IsUnlocked)
+        {
+            // An agent ignores a request that it finds at its start in a replaced DCS, so write it again each time.
+            var request = FailoverRecord.Write(NodeName.None, name, scheduledAt: null);
+            await context.Dcs.WriteAsync(DcsRecord.Failover, request, cluster.Failover.Version);
+        }
+
+        var isLeading = cluster.LeaderName == name && member.IsActivePrimary && cluster.Config is not null;
+        if (isLeading && MemberAddress.From(member) is { } address)
+        {
+            return await TryWriteAsync(context, address);
+        }
+
+        return (await MemberSurvey.FetchAsync(context, member)).Reason ?? "its agent does not respond";
+    }
+
+    private static async Task<string?> TryWriteAsync(CtlContext context, MemberAddress address)
+    {
+        var target = new SqlTarget(
+            address.Host,
+            address.Port,
+            User: null,
+            Password: null,
+            Database: null,
+            ExpectedInRecovery: false
+        );
+        try
+        {
+            // A canceled wait for a standby would be reported as a successful commit, so the query is left running.
+            var write = context.Sql.QueryAsync(SuperuserLogin.Apply(target, context), TestWrite, context.Cancellation);
+            return await write.WaitAsync(WriteTimeout, context.Clock, context.Cancellation) switch
+            {
+                QueryOutcome.Rows => null,
+                QueryOutcome.Failed failed => failed.Message,
+                _ => "PostgreSQL is still in recovery",
+            };
+        }
+        catch (TimeoutException)
+        {
+            return "the commit does not finish; check synchronous_standby_names";
+        }
+    }
+}

@@ -1,0 +1,24 @@
+using System.Collections.Immutable;
+using System.Globalization;
+
+namespace HaAgent.Model.Cluster;
+
+/// <summary>
+/// The <c>haagent/recovery</c> key: an operator has replaced an etcd that had lost its quorum. See
+/// docs/adr/0103-lost-quorum.md.
+/// </summary>
+/// <param name="AbandonedDcs">The <see cref="DcsMark.ClusterId"/> of the old etcd; never 0.</param>
+/// <param name="Addresses">Where the old etcd may return, each as <c>HOST:PORT</c>.</param>
+public sealed record QuorumRecovery(ulong AbandonedDcs, ImmutableArray<string> Addresses)
+{
+    /// <summary>Parses a cluster ID in hexadecimal, as etcd logs it. Returns 0 for any other text.</summary>
+    public static ulong ParseId(string? text) =>
+        ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var id) ? id : 0;
+
+    /// <summary>Parses <c>HOST[:PORT]</c>. A missing port is -1. Returns null for any other text.</summary>
+    public static Uri? ParseAddress(string? text) =>
+        Uri.TryCreate($"tcp://{text}", UriKind.Absolute, out var url)
+        && url is { Host.Length: > 0, UserInfo: "", PathAndQuery: "/" }
+            ? url
+            : null;
+}

@@ -1,0 +1,30 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using HaAgent.Model.Formats;
+
+namespace HaAgent.Model.Cluster.Records;
+
+/// <summary>Reads and writes the <c>haagent/recovery</c> key.</summary>
+public static class RecoveryRecord
+{
+    /// <summary>Returns null if the key is absent or unreadable.</summary>
+    public static QuorumRecovery? Read(RecordValue? key, RecordProblems problems) =>
+        key is not null && problems.ReadObject(key, Validate) is { } record
+            ? new(ReadId(record), [.. record.GetTexts("addresses")])
+            : null;
+
+    /// <summary>Returns the value of the key.</summary>
+    public static string Write(QuorumRecovery recovery) =>
+        JsonText.Compact(
+            new JsonObject
+            {
+                ["abandoned_dcs"] = $"{recovery.AbandonedDcs:x}",
+                ["addresses"] = new JsonArray([.. recovery.Addresses.Select(address => JsonValue.Create(address))]),
+            }
+        );
+
+    private static ulong ReadId(JsonElement record) => QuorumRecovery.ParseId(record.GetText("abandoned_dcs"));
+
+    private static string? Validate(JsonElement record) =>
+        ReadId(record) == 0 ? "abandoned_dcs is not a hexadecimal cluster ID" : null;
+}

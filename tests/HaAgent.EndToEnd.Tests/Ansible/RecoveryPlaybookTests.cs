@@ -1,0 +1,61 @@
+using System.Diagnostics;
+
+namespace HaAgent.EndToEnd.Tests.Ansible;
+
+/// <summary>Loses two of three hosts, and prints the seconds until the first write and until three members.</summary>
+public sealed class RecoveryPlaybookTests : IAsyncDisposable
+{
+    private const string Recover = "recover -e haagent_lost=node1,node2";
+    private const string Psql =
+        "PGPASSWORD=$(cat /etc/haagent/passwords/app) psql -XAt 'host=10.0.0.3 port=5000 user=app connect_timeout=5'";
+
+    private static readonly string[] Variables = ["haagent_pgbouncer: true", "haagent_haproxy: true"];
+
+    private readonly AnsibleSite _site = new();
+
+    public ValueTask DisposeAsync() => _site.DisposeAsync();
+
+    [Fact(Explicit = true)]
+    public async Task RecoversOneHost_AndGrowsWithAReturnedAndANewHost()
+    {
+        await _site.StartAsync(AnsibleSite.Debian13, hostCount: 4);
+        await _site.WriteInventoryAsync([1, 2, 3], Variables);
+        await _site.RunAsync("deploy");
+        var (returned, replaced, survivor) = (_site["node1"], _site["node2"], _site["node3"]);
+        await survivor.RunAsync($"{Psql} -c 'CREATE TABLE orders AS SELECT 1 AS id'");
+        await _site.AssertRefusedAsync(Recover, "still responds");
+
+        await Task.WhenAll(returned.SwitchOffAsync(), replaced.SwitchOffAsync());
+        var clock = Stopwatch.StartNew();
+        Assert.Contains("May be lost", await _site.RunAsync(Recover), StringComparison.Ordinal);
+        await survivor.WaitUntilAsync($"{Psql} -c 'INSERT INTO orders VALUES (2)'");
+        Print("the first write", clock);
+
+        clock.Stop();
+        await _site.InterruptAsync(Recover, "Start the agent");
+        await _site.RunAsync(Recover);
+        await Task.WhenAll(returned.SwitchOnAsync(), replaced.SwitchOnAsync());
+        await returned.WaitUntilAsync(
+            "/usr/local/sbin/haagent-etcdctl get /service/demo/haagent/recovery | grep abandoned"
+        );
+        await survivor.RunAsync("! grep -E 'server node[12] ' /etc/haproxy/haproxy.cfg");
+        await replaced.RunAsync("systemctl stop haagent");
+        await replaced.SwitchOffAsync();
+        await survivor.WaitUntilAsync("! haagentctl list -f tsv | cut -f2 | grep -x node2");
+
+        clock.Start();
+        await _site.WriteInventoryAsync([1, 3, 4], Variables);
+        await _site.RunAsync("deploy");
+        Print("three members", clock);
+
+        Assert.Equal("3", await returned.RunAsync("/usr/local/sbin/haagent-etcdctl member list | grep -c 'false$'"));
+        Assert.Equal("2", await survivor.QueryAsync("SELECT count(*) FROM pg_stat_replication"));
+        Assert.Equal("2", await survivor.RunAsync($"{Psql} -c 'SELECT count(*) FROM orders'"));
+        await _site.AssertUnchangedAsync("deploy");
+    }
+
+    private static void Print(string goal, Stopwatch clock) =>
+        TestContext.Current.TestOutputHelper?.WriteLine(
+            $"From two lost hosts to {goal}: {clock.Elapsed.TotalSeconds:0} s"
+        );
+}
