@@ -12,7 +12,7 @@ public class CompletionScriptTests
 
     [Theory]
     [InlineData("swi", "switchover switchover-cluster")]
-    [InlineData("re", "reinit reload remove restart restore resume")]
+    [InlineData("re", "recover reinit reload remove restart restore resume")]
     [InlineData("--i", "--insecure")]
     [InlineData("-c list li", "list")] // the first "list" is the value of -c
     [InlineData("list -f ", "pretty tsv json yaml yml")]
