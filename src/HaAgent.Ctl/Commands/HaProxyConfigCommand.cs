@@ -82,6 +82,7 @@ internal sealed class HaProxyConfigCommand : CtlCommand
                 "The members come from the DCS, so run the command while all agents are running. The backends, the "
                     + "admin sockets and the use of PgBouncer follow haagent.haproxy and haagent.pgbouncer in the "
                     + "configuration file.",
+                "To let the agents push to the direct port, add its backend haagent-direct to haagent.haproxy.backends.",
             ],
             Examples = [new CommandExample("haproxy-config batman --bind 10.0.0.10", "Accept clients on one address.")],
         };
@@ -188,6 +189,11 @@ internal sealed class HaProxyConfigCommand : CtlCommand
         IReadOnlyList<HaProxyBackend> backends
     )
     {
+        if (args.Has(DirectPort))
+        {
+            backends = [.. backends.Where(backend => backend.Name != HaProxyConfigWriter.DirectBackend.Name)];
+        }
+
         var write = backends.FirstOrDefault(backend => backend.Check.Kind != HaProxyCheckKind.Reader);
         var (writePort, readPort) = (GetPort(args, WritePort, 5000), GetPort(args, ReadPort, 5001));
         var listeners = backends

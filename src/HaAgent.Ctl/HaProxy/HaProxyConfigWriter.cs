@@ -26,7 +26,8 @@ internal sealed class HaProxyConfigWriter(HaProxyLayout layout)
             default-server inter 1s fastinter 250ms downinter 500ms fall 3 rise 2 init-addr libc,none
         """;
 
-    private static readonly HaProxyBackend DirectBackend = new("haagent-direct", HaProxyCheck.Parse("/primary")!);
+    /// <summary>The backend of the port that bypasses the poolers.</summary>
+    public static readonly HaProxyBackend DirectBackend = new("haagent-direct", HaProxyCheck.Parse("/primary")!);
 
     private IEnumerable<HaProxySocket> TcpSockets => layout.AdminSockets.Where(socket => socket.Path is null);
 
@@ -92,9 +93,9 @@ internal sealed class HaProxyConfigWriter(HaProxyLayout layout)
             yield return isPlainReplica
                 ? "    # Running queries can finish on a replica that is being drained."
                 : "    # PgBouncer holds its clients during a switchover, so their sessions must stay open.";
-            yield return "    # Only the connections to a lost host are closed, after 30 s without an acknowledgement.";
-            yield return "    srvtcpka-idle 10s";
-            yield return "    srvtcpka-intvl 5s";
+            yield return "    # Only the connections to a lost host are closed, after 7 s without an acknowledgement.";
+            yield return "    srvtcpka-idle 3s";
+            yield return "    srvtcpka-intvl 1s";
         }
         else
         {
@@ -106,9 +107,9 @@ internal sealed class HaProxyConfigWriter(HaProxyLayout layout)
             yield return $"    default-server agent-inter 100ms agent-send \"{backend.Check.Target}\\n\"";
         }
 
-        // HAProxy 2.6 ignores tcp-ut on a default-server line. The timeout must exceed a pause of the poolers, because
-        // it also applies while a pooler does not read a long query.
-        var timeout = keepsSessions ? " tcp-ut 30s" : "";
+        // HAProxy 2.6 ignores tcp-ut on a default-server line. The timeout must exceed the usual pause of the poolers,
+        // because it also applies while a pooler does not read a long query.
+        var timeout = keepsSessions ? " tcp-ut 7s" : "";
         foreach (var member in members)
         {
             yield return "    " + string.Join(' ', GetServerOptions(member)) + timeout;

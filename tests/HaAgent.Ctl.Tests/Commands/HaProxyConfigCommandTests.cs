@@ -61,11 +61,14 @@ public sealed class HaProxyConfigCommandTests : IDisposable
         Assert.DoesNotContain("server bad", text, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task BypassesThePoolersOnTheDirectPort()
+    [Theory]
+    [InlineData("""{"haagent":{"pgbouncer":{"databases_file":"/a"}}}""")]
+    [InlineData("""{"haagent":{"haproxy":{"backends":{"haagent-direct":"/primary","w":"/pgbouncer"}}}}""")]
+    public async Task BypassesThePoolersOnTheDirectPort(string configuration)
     {
-        var text = await PrintAsync("""{"haagent":{"pgbouncer":{"databases_file":"/a"}}}""", "--direct-port", "5002");
+        var text = await PrintAsync(configuration, "--direct-port", "5002");
 
+        Assert.Single(text.Split('\n'), "listen haagent-direct");
         var direct = Assert.Single(text.Split("\n\n"), section => section.Contains(":5002", StringComparison.Ordinal));
         Assert.Matches(@"(?s)OPTIONS /primary\n.*shutdown-sessions.*n0 10.0.0.1:5432 ", direct);
         Assert.Contains("n0 10.0.0.1:6432 ", text, StringComparison.Ordinal);
@@ -88,7 +91,7 @@ public sealed class HaProxyConfigCommandTests : IDisposable
         Assert.Contains("server n0 10.0.0.1:6433 ", write, StringComparison.Ordinal);
         Assert.Contains("server n1 10.0.1.2:7432 check port 8008 addr 10.0.0.2", write, StringComparison.Ordinal);
         Assert.DoesNotContain("shutdown-sessions", write, StringComparison.Ordinal);
-        Assert.Matches("\n    server n0 .* tcp-ut 30s\n", write);
+        Assert.Matches("\n    server n0 .* tcp-ut 7s\n", write);
     }
 
     [Theory]
