@@ -32,6 +32,13 @@ tls:
   extraNames: []
   clusterDomain: cluster.local
 
+# From where postgres, replicator and pgbouncer_auth may log in with their passwords.
+ownUsers:
+  # From the Pods that have the cluster's certificate. That of tls.existingSecret must allow client authentication.
+  certificate: true
+  # From these networks without a certificate, such as [10.244.0.0/16].
+  networks: []
+
 # The chart's part of the dynamic configuration. A key that is removed here is removed there, and others are left
 # alone. postgresql.parameters override those that each member derives from its resources.
 dynamicConfig:
@@ -46,6 +53,10 @@ dynamicConfig:
     # pg_hba: [hostssl all all all scram-sha-256]
     parameters:
       max_connections: 200
+      # The sessions of a lost node would otherwise keep their locks for two hours.
+      tcp_keepalives_idle: 5
+      tcp_keepalives_interval: 1
+      tcp_keepalives_count: 4
 
 # Merged into each member's haagent.yml. A change restarts the Pods.
 localConfig: {}

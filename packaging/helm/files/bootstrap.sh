@@ -20,7 +20,11 @@ ALTER ROLE :"name" LOGIN PASSWORD :'password';
 ALTER ROLE pgbouncer_auth LOGIN PASSWORD :'password';
 SQL
 
-for database in postgres template1; do
+# An application cannot restore a dump with this schema, but PgBouncer before 1.20 needs it in every database.
+databases=(postgres)
+[[ $(pgbouncer --version) != 'PgBouncer 1.1'[0-9].* ]] || databases+=(template1)
+
+for database in "${databases[@]}"; do
   "${psql[@]}" "$2 dbname=$database" <<'SQL'
 CREATE SCHEMA IF NOT EXISTS pgbouncer;
 CREATE OR REPLACE FUNCTION pgbouncer.get_auth(text) RETURNS TABLE (username name, password text)

@@ -33,10 +33,10 @@ postgresql:
   authentication:
     superuser:
       username: postgres
-      {{- include "haagent.sslOptions" . | nindent 6 }}
+      {{- include "haagent.ownLoginOptions" . | nindent 6 }}
     replication:
       username: replicator
-      {{- include "haagent.sslOptions" . | nindent 6 }}
+      {{- include "haagent.ownLoginOptions" . | nindent 6 }}
   {{- if not (dig "postgresql" "pg_hba" nil .Values.dynamicConfig) }}
   pg_hba:
     - {{ $host }} all all all scram-sha-256
@@ -47,6 +47,7 @@ postgresql:
     ssl: "on"
     ssl_cert_file: /etc/tls/tls.crt
     ssl_key_file: /etc/tls/tls.key
+    ssl_ca_file: /etc/tls/ca.crt
     {{- end }}
     {{- if .Values.pgbackrest }}
     archive_mode: "on"

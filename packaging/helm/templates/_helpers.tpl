@@ -88,6 +88,19 @@ sslmode: disable
 {{- end }}
 {{- end }}
 
+{{/* The addresses of Pods change, so the certificate identifies the cluster's own. Returns "" if it is not used. */}}
+{{- define "haagent.usesClientCertificate" -}}
+{{ and .Values.tls.enabled .Values.ownUsers.certificate | ternary "true" "" }}
+{{- end }}
+
+{{- define "haagent.ownLoginOptions" -}}
+{{ include "haagent.sslOptions" . }}
+{{- if include "haagent.usesClientCertificate" . }}
+sslcert: /etc/tls/tls.crt
+sslkey: /etc/tls/tls.key
+{{- end }}
+{{- end }}
+
 {{/* Takes the root context and a probe. */}}
 {{- define "haagent.probe" -}}
 {{- $probe := deepCopy (last .) }}
@@ -151,11 +164,21 @@ pg1-path=/var/lib/postgresql/data
 
 {{/* Takes the chart's context and a configuration. If that has pg_hba, prepends the rules for the cluster's users. */}}
 {{- define "haagent.prependOwnLogins" -}}
-{{- $host := ternary "hostssl" "host" (first .).Values.tls.enabled }}
+{{- $values := (first .).Values }}
+{{- $host := ternary "hostssl" "host" $values.tls.enabled }}
+{{- $logins := list "replication replicator" "all postgres,replicator,pgbouncer_auth" }}
+{{- $rules := list "local all all peer" }}
+{{- range $login := $logins }}
+{{- range $values.ownUsers.networks }}
+{{- $rules = append $rules (printf "%s %s %s scram-sha-256" $host $login .) }}
+{{- end }}
+{{- if include "haagent.usesClientCertificate" (first $) }}
+{{- $rules = append $rules (printf "hostssl %s all scram-sha-256 clientcert=verify-ca" $login) }}
+{{- end }}
+{{- $rules = append $rules (printf "host %s all reject" $login) }}
+{{- end }}
 {{- $postgresql := (last .).postgresql | default dict }}
 {{- with $postgresql.pg_hba }}
-{{- $replication := print $host " replication replicator all scram-sha-256" }}
-{{- $sessions := print $host " all postgres,replicator,pgbouncer_auth all scram-sha-256" }}
-{{- $_ := set $postgresql "pg_hba" (concat (list "local all all peer" $replication $sessions) .) }}
+{{- $_ := set $postgresql "pg_hba" (concat $rules .) }}
 {{- end }}
 {{- end }}

@@ -52,6 +52,13 @@
 {{- if and $present $wanted $running (ne (contains "/etc/tls/ca.crt" $running) .Values.tls.enabled) }}
 {{- fail "Members with and without TLS cannot replicate. To change tls.enabled, first stop the cluster with replicas: 0." }}
 {{- end }}
+{{- $usesCertificate := include "haagent.usesClientCertificate" . }}
+{{- if not (or $usesCertificate .Values.ownUsers.networks) }}
+{{- fail "Without tls.enabled and ownUsers.certificate, the members cannot log in to each other. Set ownUsers.networks to the network of the Pods." }}
+{{- end }}
+{{- if and $present $wanted $running (not (contains "sslcert:" $running)) (not .Values.ownUsers.networks) }}
+{{- fail "The running members log in without a certificate. Upgrade once with ownUsers.networks set to the network of the Pods, and then remove that value." }}
+{{- end }}
 apiVersion: v1
 kind: ConfigMap
 metadata: {{- include "haagent.metadata" (list . "-files") | nindent 2 }}

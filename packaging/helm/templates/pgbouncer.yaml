@@ -6,6 +6,7 @@ pool_mode: transaction
 max_client_conn: 1000
 default_pool_size: 20
 auth_type: scram-sha-256
+auth_hba_file: /etc/pgbouncer/hba.conf
 auth_file: /tmp/userlist.txt
 auth_query: SELECT * FROM pgbouncer.get_auth($1)
 admin_users: pgbouncer_auth
@@ -25,6 +26,10 @@ client_tls_cert_file: /etc/tls/tls.crt
 client_tls_key_file: /etc/tls/tls.key
 server_tls_sslmode: verify-ca
 server_tls_ca_file: /etc/tls/ca.crt
+{{- end }}
+{{- if include "haagent.usesClientCertificate" . }}
+server_tls_cert_file: /etc/tls/tls.crt
+server_tls_key_file: /etc/tls/tls.key
 {{- end }}
 {{- end }}
 
@@ -50,7 +55,14 @@ data:
     %include /tmp/databases.ini
 
     [pgbouncer]
-    {{- include "haagent.ini" $settings | indent 4 }}
+    {{- include "haagent.ini" (merge (dict "auth_type" "hba") $settings) | indent 4 }}
+  # PostgreSQL takes the pooler's clients for Pods of the cluster, so the pooler must reject the cluster's own users.
+  hba.conf: |
+    {{- range list "0.0.0.0/0" "::/0" }}
+    host pgbouncer pgbouncer_auth {{ . }} scram-sha-256
+    host all postgres,replicator,pgbouncer_auth {{ . }} reject
+    host all all {{ . }} {{ $settings.auth_type }}
+    {{- end }}
   follower.yml: |
     {{- include "haagent.dcs" . | nindent 4 }}
     haagent:
@@ -59,7 +71,9 @@ data:
         databases_file: /tmp/databases.ini
         authentication: {{- include "haagent.consoleLogin" . | nindent 10 }}
   prepare.sh: |
-    printf '[databases]\n* = host={{ .Release.Name }} port=5432 auth_user=pgbouncer_auth\n' >/tmp/databases.ini
+    # PgBouncer before 1.20 runs auth_query in the client's database.
+    pgbouncer --version | grep --quiet '^PgBouncer 1\.1[0-9]\.' || lookup=auth_dbname=postgres
+    printf '[databases]\n* = host={{ .Release.Name }} port=5432 auth_user=pgbouncer_auth %s\n' "$lookup" >/tmp/databases.ini
   run.sh: | {{- .Files.Get "files/pgbouncer.sh" | nindent 4 }}
 ---
 # The poolers have their own Pods, so that their clients stay connected while the members are replaced. The members

@@ -13,7 +13,7 @@ spec:
   template:
     metadata:
       labels: {{ merge (include "haagent.memberLabels" . | fromYaml) .Values.podLabels | toJson }}
-      {{- $checksum := list (tpl (.Files.Get "files/haagent.yml") .) .Values.localConfig | toJson | sha256sum }}
+      {{- $checksum := list (tpl (.Files.Get "files/haagent.yml") .) .Values.localConfig .Values.ownUsers | toJson | sha256sum }}
       {{- $annotations := dict "checksum/config" $checksum "kubectl.kubernetes.io/default-container" "postgresql" }}
       annotations: {{ merge $annotations .Values.podAnnotations | toJson }}
     spec:

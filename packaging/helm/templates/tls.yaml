@@ -37,6 +37,7 @@ kind: Certificate
 metadata: {{- include "haagent.metadata" (list . "") | nindent 2 }}
 spec:
   commonName: {{ $name | quote }}
+  usages: [digital signature, key encipherment, server auth, client auth]
   dnsNames: {{ toJson $names }}
   secretName: {{ $name }}-tls
   issuerRef: {{ .Values.tls.certManager.issuerRef | default (dict "kind" "Issuer" "name" (print $name "-ca")) | toJson }}

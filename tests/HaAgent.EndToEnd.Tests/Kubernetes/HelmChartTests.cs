@@ -27,6 +27,7 @@ public sealed class HelmChartTests(KubernetesCluster cluster)
               render --set pgbackrest.repo1-path=/r --set $value >rendered
               fails grep backup_schedule rendered
             done
+            fails render --set tls.enabled=false
             fails render --set dynamicConfig.standby_cluster.host=other
             prints '"requests":{"cpu":"100m","memory":"8Gi"}' render --set resources.limits.memory=8Gi
             fails deploy --set replica=3
@@ -85,6 +86,14 @@ public sealed class HelmChartTests(KubernetesCluster cluster)
         await release.RunAsync(
             """
             fails ip netns exec n1 "$psql" "$(connection) dbname=postgres" --command 'SELECT 1'
+            log_in() {
+              secret=$(kubectl get secret db-passwords --output "jsonpath={.data.$3}" | base64 -d)
+              ip netns exec n1 "$psql" "$(connection $1) dbname=app user=$2 password=$secret" --command '' 2>&1
+            }
+            for login in 'postgres superuser' 'replicator replication' 'pgbouncer_auth pgbouncer'; do
+              prints 'requires a valid client certificate' log_in db $login
+              eventually prints FATAL log_in db-pooler $login
+            done
             eventually sql 'CREATE TEMPORARY TABLE writes ()' db-pooler
             (($(sql 'SELECT count(*) FROM writes' db-pooler) > 0))
             """
