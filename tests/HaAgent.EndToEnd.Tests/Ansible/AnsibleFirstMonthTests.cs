@@ -1,5 +1,3 @@
-using HaAgent.Testing;
-
 namespace HaAgent.EndToEnd.Tests.Ansible;
 
 /// <summary>Takes the cluster of docs/start/tutorial.md through its first month while clients write.</summary>
@@ -37,9 +35,8 @@ public sealed class AnsibleFirstMonthTests : IAsyncDisposable
         await AssertAccessIsLimitedAsync();
 
         var password = await _site["node1"].RunAsync("cat /etc/haagent/passwords/app");
-        _clients = new(_site.Controller, DriverClients.FindString(summary, "Writes"), password);
+        _clients = new(_site.Controller, DriverClients.FindString(summary, "Pooled"), password);
         await _clients.StartAsync();
-        await new DriverClients(_site, summary, password).AssertAllConnectAsync();
         await LoadDumpAsync(summary);
         await ChangeParametersAsync();
         await RenewCertificatesAsync();
@@ -56,29 +53,29 @@ public sealed class AnsibleFirstMonthTests : IAsyncDisposable
 
     private async Task<string> DeployAsync()
     {
-        var page = await File.ReadAllTextAsync(Checkout.GetPath("docs/start/tutorial.md"));
-        _inventory = GetBlock("yaml");
+        _inventory = AnsibleSite.ReadTutorialBlock("yaml");
         Assert.InRange(_inventory.Split('\n').Length, 1, 15);
         _inventory += FurtherVariables;
         await _site.StartAsync(AnsibleSite.Debian13, hostCount: 5);
         await _site.CreateAdministratorsAsync();
         await _site.WriteInventoryAsync(_inventory);
-        await File.WriteAllTextAsync(_site.Controller.GetPath("/root/ansible.cfg"), GetBlock("ini"));
+        await File.WriteAllTextAsync(
+            _site.Controller.GetPath("/root/ansible.cfg"),
+            AnsibleSite.ReadTutorialBlock("ini")
+        );
 
         var summary = await _site.RunAsUserAsync(Playbook + "deploy");
         Assert.Contains("OK: no problem was found", summary, StringComparison.Ordinal);
-        Assert.InRange(summary.Split('\n').Length, 1, 100);
+        Assert.InRange(summary.Split('\n').Length, 1, 125);
         return summary;
-
-        string GetBlock(string language) => page.Split($"```{language}\n")[1].Split("\n```")[0];
     }
 
     /// <summary>Even on the pooled route, the dump's search_path must not reach other clients.</summary>
     private async Task LoadDumpAsync(string summary)
     {
         var (pooled, direct) = (
-            DriverClients.FindString(summary, "Writes"),
-            DriverClients.FindString(summary, "Direct")
+            DriverClients.FindString(summary, "Pooled"),
+            DriverClients.FindString(summary, "Writes")
         );
         await _site.Controller.RunAsync(
             $"""
@@ -221,7 +218,8 @@ public sealed class AnsibleFirstMonthTests : IAsyncDisposable
                 """
                 cd ~/stolen/passwords
                 for user in postgres replicator rewinder; do
-                  PGPASSWORD=$(cat $user) psql -h 10.0.0.4 postgres $user 2>&1 | grep 'authentication failed'
+                  PGSSLCERT=../tls/member.pem PGSSLKEY=../tls/member.pem PGPASSWORD=$(cat $user) \
+                    psql -h 10.0.0.4 postgres $user 2>&1 | grep 'authentication failed'
                 done
                 pem=~/stolen/tls/pgbouncer.pem
                 psql "host=10.0.0.4 port=5002 user=pgbouncer_auth dbname=app sslcert=$pem sslkey=$pem" 2>&1 |

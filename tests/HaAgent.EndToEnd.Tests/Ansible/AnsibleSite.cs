@@ -37,6 +37,10 @@ internal sealed partial class AnsibleSite : IAsyncDisposable
 
     public DeploymentHost this[string name] => _hosts.Single(host => host.Name == name);
 
+    /// <summary>Returns the first block of docs/start/tutorial.md that is in this language.</summary>
+    public static string ReadTutorialBlock(string language) =>
+        File.ReadAllText(Checkout.GetPath("docs/start/tutorial.md")).Split($"```{language}\n")[1].Split("\n```")[0];
+
     /// <summary>Boots the hosts, and installs Ansible and the collection on the controller.</summary>
     public async Task StartAsync(string suite, int hostCount)
     {

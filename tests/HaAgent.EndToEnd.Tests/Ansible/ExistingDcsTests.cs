@@ -69,7 +69,7 @@ public sealed class ExistingDcsTests : IAsyncDisposable
 
         await _site["node1"].WaitUntilAsync("haagentctl list | grep streaming");
         await _site.AssertUnchangedAsync("deploy");
-        await AssertRepairsPoolerLoginAsync();
+        await AssertRemovesPoolerSchemaAsync();
 
         var output = await _site.RunAsync("remove_cluster -e haagent_remove_cluster=demo -e haagent_delete_data=demo");
         Assert.Contains("No host has a data directory", output, StringComparison.Ordinal);
@@ -79,14 +79,21 @@ public sealed class ExistingDcsTests : IAsyncDisposable
         await _site.RunAsync("deploy");
     }
 
-    /// <summary>An application that restores a whole dump becomes the owner of PgBouncer's function.</summary>
-    private async Task AssertRepairsPoolerLoginAsync()
+    /// <summary>Earlier installations have a schema that the application's user cannot restore.</summary>
+    private async Task AssertRemovesPoolerSchemaAsync()
     {
         var leader = await _site.GetLeaderAsync("node1");
-        await leader.QueryAsync("ALTER SCHEMA pgbouncer OWNER TO app; ALTER FUNCTION pgbouncer.get_auth OWNER TO app");
+        await leader.QueryAsync(
+            """
+            CREATE SCHEMA pgbouncer;
+            CREATE FUNCTION pgbouncer.get_auth(text) RETURNS boolean LANGUAGE sql
+                AS $$ SELECT $1 NOT IN ('replicator', 'rewinder') $$
+            """
+        );
 
         var output = await _site.RunAsync("deploy");
 
+        Assert.Equal("", await leader.QueryAsync("SELECT to_regnamespace('pgbouncer')"));
         Assert.Contains("Each pooler has up to 60 connections", output, StringComparison.Ordinal);
         await leader.RunAsync("PGPASSWORD=$(cat /etc/haagent/passwords/app) psql -h 10.0.0.1 -p 6432 -U app -c ''");
     }

@@ -18,14 +18,15 @@ internal sealed class PsqlClients(DeploymentHost host, string connection, string
 
     public async Task StartAsync()
     {
-        const string Insert = "INSERT INTO writes DEFAULT VALUES RETURNING id";
-        await QueryAsync("CREATE TABLE writes (id bigserial, at timestamptz DEFAULT clock_timestamp())");
+        const string Insert = "INSERT INTO writes (client) VALUES ($client) RETURNING id";
+        await QueryAsync("CREATE TABLE writes (id bigserial, client int, at timestamptz DEFAULT clock_timestamp())");
         var script = $$"""
             exec >>/root/acknowledged 2>>/root/errors
             for client in 1 2 3; do
-              while sleep 0.2; do {{Psql}} <<<'{{Insert}} \watch 0.1' || echo '{{Failure}}' >&2; done &
+              while sleep 0.2; do {{Psql}} <<<"{{Insert}} \watch 0.1" || echo '{{Failure}}' >&2; done &
             done
-            while sleep 0.5; do {{Psql}} -c '{{Insert}}' || echo '{{Failure}}' >&2; done
+            client=4
+            while sleep 0.5; do {{Psql}} -c "{{Insert}}" || echo '{{Failure}}' >&2; done
             """;
         await host.RunAsync(
             $"echo {ShellText.Quote(script)} >/root/clients; systemd-run --unit clients bash /root/clients"
@@ -44,26 +45,29 @@ internal sealed class PsqlClients(DeploymentHost host, string connection, string
         Assert.True(failures == 0, await host.RunAsync("tail /root/errors"));
     }
 
-    /// <summary>Waits for further commits, checks that every acknowledged row exists, and reports the step.</summary>
+    /// <summary>
+    /// Waits until every client commits again, checks that every acknowledged row exists, and reports the step.
+    /// </summary>
     /// <returns>The number of attempts that have failed since the previous step.</returns>
     public async Task<int> AssertNoLossAsync(string step)
     {
-        var count = await host.RunAsync("wc -l </root/acknowledged");
-        await host.WaitUntilAsync($"(($(wc -l </root/acknowledged) > {count} + 20))");
+        var resumed = $"SELECT count(DISTINCT client) FROM writes WHERE at > '{DateTime.UtcNow:O}'";
+        await host.WaitUntilAsync($"{Psql} -c {ShellText.Quote(resumed)} | grep -x 4");
         var acknowledged = (await host.RunAsync("grep . /root/acknowledged")).Split('\n');
         Assert.Empty(acknowledged.Except((await QueryAsync("SELECT id FROM writes")).Split('\n')));
 
         var gap = await QueryAsync(
             $"""
             SELECT round(extract(epoch FROM max(gap)), 1)
-              FROM (SELECT id, at - lag(at) OVER (ORDER BY at) AS gap FROM writes) gaps WHERE id > {_reportedRow}
+              FROM (SELECT id, at - lag(at) OVER (PARTITION BY client ORDER BY at) AS gap FROM writes) gaps
+             WHERE id > {_reportedRow}
             """
         );
         var total = (await host.RunAsync("cat /root/errors")).Split('\n').Count(line => line == Failure);
         var failures = total - _reportedFailures;
         (_reportedFailures, _reportedRow) = (total, acknowledged[^1]);
         TestContext.Current.TestOutputHelper?.WriteLine(
-            $"{step}: longest write gap {gap} s, {failures} failed attempts, 0 rows lost"
+            $"{step}: write gap of the worst client {gap} s, {failures} failed attempts, 0 rows lost"
         );
         return failures;
     }

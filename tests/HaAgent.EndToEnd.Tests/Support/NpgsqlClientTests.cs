@@ -9,27 +9,61 @@ namespace HaAgent.EndToEnd.Tests.Support;
 /// </summary>
 public sealed class NpgsqlClientTests
 {
-    private const string Variable = "HAAGENT_TEST_CONNECTION_STRING";
+    internal const int ClientCount = 6;
 
-    internal static async Task RunOnAsync(TestHost host, string connectionString)
+    private const string ConnectionVariable = "HAAGENT_TEST_CONNECTION_STRING";
+    private const string EventFileVariable = "HAAGENT_TEST_EVENT_FILE";
+
+    /// <summary>Starts the clients that <c>DriverClients</c> describes.</summary>
+    /// <param name="eventFile">The file to which they append their events.</param>
+    internal static ChildProcess StartOn(TestHost host, string connectionString, string eventFile)
     {
         string[] test = [Environment.ProcessPath!, "-explicit", "only", "-class", typeof(NpgsqlClientTests).FullName!];
-        string[] command = [$"{Variable}={connectionString}", .. host.CommandPrefix, .. test];
-        var result = (await CommandRunner.RunAsync("env", command, TimeSpan.FromMinutes(2))).EnsureSuccess();
-        Assert.Contains("Total: 1, Errors: 0, Failed: 0, Skipped: 0", result.Out, StringComparison.Ordinal);
+        string[] variables = [$"{ConnectionVariable}={connectionString}", $"{EventFileVariable}={eventFile}"];
+        return ChildProcess.Start(
+            new ChildProcessSpec("env", [.. variables, .. host.CommandPrefix, .. test])
+            {
+                LogFile = $"{eventFile}.log",
+                Unprivileged = false,
+            }
+        );
     }
 
     [Fact(Explicit = true)]
-    public async Task RepeatsAPreparedStatement()
+    public async Task RepeatsStatementsUntilKilled()
     {
-        await using var source = NpgsqlDataSource.Create($"{Environment.GetEnvironmentVariable(Variable)}");
-        for (var number = 0; number < 20; number++)
+        await using var source = NpgsqlDataSource.Create($"{Environment.GetEnvironmentVariable(ConnectionVariable)}");
+        await using var file = File.AppendText($"{Environment.GetEnvironmentVariable(EventFileVariable)}");
+        file.AutoFlush = true;
+        var events = TextWriter.Synchronized(file);
+        await Task.WhenAll(Enumerable.Range(0, ClientCount).Select(number => RepeatAsync(source, number, events)));
+    }
+
+    private static async Task RepeatAsync(NpgsqlDataSource source, int number, TextWriter events)
+    {
+        while (true)
         {
-            await using var connection = await source.OpenConnectionAsync(TestContext.Current.CancellationToken);
-            await using var command = new NpgsqlCommand("SELECT $1::int", connection);
-            command.Parameters.AddWithValue(number);
-            await command.PrepareAsync(TestContext.Current.CancellationToken);
-            Assert.Equal(number, await command.ExecuteScalarAsync(TestContext.Current.CancellationToken));
+            try
+            {
+                await using var connection = await source.OpenConnectionAsync();
+                await using var command = new NpgsqlCommand("SELECT work($1)", connection);
+                command.Parameters.AddWithValue(number);
+                while (true)
+                {
+                    await command.ExecuteScalarAsync();
+                    await ReportAndPauseAsync("ok");
+                }
+            }
+            catch (NpgsqlException e)
+            {
+                await ReportAndPauseAsync($"error {e.Message.ReplaceLineEndings(" ")}");
+            }
+        }
+
+        async Task ReportAndPauseAsync(string result)
+        {
+            await events.WriteLineAsync($"{DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()} {number} {result}");
+            await Task.Delay(500);
         }
     }
 }

@@ -36,8 +36,6 @@ def complete_secrets(copies, names, rotated, ca_key):
     for name in names:
         if name in rotated or name not in result["passwords"]:
             result["passwords"][name] = secrets.token_hex(20)
-    if rotated or "console" not in result:
-        result["console"] = {"pgbouncer_admin{}".format(result["serial"] + 1): secrets.token_hex(20)}
     if ca_key and "ca" not in result:
         result["ca"] = _create_ca(_load_key(ca_key))
     if result != newest:

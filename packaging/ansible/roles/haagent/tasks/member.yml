@@ -85,7 +85,7 @@
 - name: Enlarge the pools for a raised max_connections, and remove the old users of the console
   ansible.builtin.include_tasks: pgbouncer_settings.yml
   vars:
-    _haagent_console_users: ["{{ _haagent_console_user }}"]
+    _haagent_kept_console_users: []
   when:
     - haagent_pgbouncer | bool
     - _haagent_running_limit | int < _haagent_max_connections | int or _haagent_old_console_users | length > 0

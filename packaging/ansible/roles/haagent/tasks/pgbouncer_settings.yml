@@ -7,6 +7,14 @@
   failed_when: false
   check_mode: false
 
+- name: Write the login rules of PgBouncer
+  ansible.builtin.template:
+    src: pgbouncer_hba.conf.j2
+    dest: /etc/pgbouncer/hba.conf
+    owner: postgres
+    mode: "0640"
+  notify: Reload PgBouncer
+
 - name: Configure PgBouncer
   ansible.builtin.template:
     src: pgbouncer.ini.j2
@@ -24,7 +32,10 @@
   ansible.builtin.copy:
     content: |
       {% for name in _haagent_console_users %}
-      "{{ name }}" "{{ (_haagent_info.passwords | combine(_haagent_passwords))[name] | haagent.cluster.scram_verifier(_haagent_secrets.salt) }}"
+      "{{ name }}" ""
+      {% endfor %}
+      {% for name in _haagent_kept_console_users %}
+      "{{ name }}" "{{ _haagent_info.passwords[name] | haagent.cluster.scram_verifier(_haagent_secrets.salt) }}"
       {% endfor %}
     dest: /etc/pgbouncer/userlist.txt
     owner: postgres

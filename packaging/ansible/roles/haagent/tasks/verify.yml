@@ -54,16 +54,3 @@
   ansible.builtin.debug:
     msg: "{{ lookup('ansible.builtin.template', 'summary.j2').splitlines() }}"
   failed_when: _haagent_doctor.rc not in [0, 1]
-
-- name: Check that PgBouncer has its schema in each database
-  ansible.builtin.assert:
-    that: _haagent_conflicts | length == 0
-    fail_msg: >-
-      PgBouncer needs the schema pgbouncer to verify passwords, but an application uses a schema of that name in these
-      databases: {{ _haagent_conflicts | join(', ') }}. Rename the application's schema, and run deploy. All other
-      changes have been applied.
-    quiet: true
-  vars:
-    _haagent_conflicts: >-
-      {{ _haagent_members | map('extract', hostvars, '_haagent_sql') | map(attribute='stdout_lines', default=[]) | flatten
-         | select('match', 'foreign_schema ') | map('replace', 'foreign_schema ', '') | list }}

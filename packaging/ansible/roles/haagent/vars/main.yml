@@ -110,6 +110,7 @@ _haagent_inputs:
   pgbouncer:
     - /etc/pgbouncer/pgbouncer.ini
     - /etc/pgbouncer/userlist.txt
+    - /etc/pgbouncer/hba.conf
     - "{{ _haagent_ca_file }}"
     - "{{ _haagent_member_pem }}"
     - "{{ _haagent_pooler_pem }}"
@@ -118,12 +119,11 @@ _haagent_inputs:
 # Credentials. etcd takes the common name of a client certificate as the user's name.
 _haagent_common_name: haagent-{{ haagent_cluster }}
 _haagent_own_users: [postgres, replicator, rewinder, operator]
-_haagent_passwords: "{{ _haagent_secrets.passwords | combine(_haagent_secrets.console) }}"
-# A pooler that rejects the agent fails its health check. A rotation therefore creates a new user for the console, and
-# the old one stays until all agents use the new one.
-_haagent_console_user: "{{ _haagent_secrets.console | first }}"
-_haagent_old_console_users: >-
-  {{ _haagent_info.passwords | select('match', 'pgbouncer_admin') | reject('==', _haagent_console_user) | sort }}
+_haagent_passwords: "{{ _haagent_secrets.passwords }}"
+# The agents log in to PgBouncer's console with the certificates of their poolers.
+_haagent_console_users: "{{ _haagent_members | sort | map('regex_replace', '^', 'pooler-') | list }}"
+# Earlier installations have a user with a password, which must stay until all agents use their certificates.
+_haagent_old_console_users: "{{ _haagent_info.passwords | select('match', 'pgbouncer_admin') | sort }}"
 _haagent_generated_users: "{{ haagent_users | rejectattr('password', 'defined') | map(attribute='name') | list }}"
 _haagent_ca_paths:
   certificate: "{{ haagent_ca_certificate and [_haagent_inventory_dir, haagent_ca_certificate | expanduser] | path_join }}"
