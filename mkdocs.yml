@@ -58,6 +58,7 @@ nav:
       - How clients reach the primary: deploy/overview.md
       - Ansible: deploy/ansible.md
       - Kubernetes with Helm: deploy/kubernetes.md
+      - Connect applications: deploy/clients.md
       - HAProxy and Keepalived: deploy/haproxy-keepalived.md
       - Strict synchronous replication: deploy/synchronous.md
       - PgBouncer and pgBackRest: deploy/pgbouncer-pgbackrest.md
