@@ -69,7 +69,7 @@ internal sealed class ZooKeeperSession
                 : throw new ZooKeeperException(ZooKeeperCode.Timeout);
         var timeLeft = Instant.Min(call.Deadline, sentAt + _connection.RequestTimeout).DelayFrom(sentAt);
         using var timeout = new TimeoutScope(timeLeft, _connection.Clock, call.Cancellation);
-        using var registration = timeout.Token.Register(() => channel.Close(new(ZooKeeperCode.Timeout)));
+        using var registration = timeout.Token.Register(() => CloseAfterTimeout(channel, call));
         try
         {
             var result = await requests(channel);
@@ -100,6 +100,18 @@ internal sealed class ZooKeeperSession
                 .IgnoreErrors();
             channel.Close();
         }
+    }
+
+    /// <remarks>The watch reconnects as soon as the channel closes, and must not choose the same server.</remarks>
+    private void CloseAfterTimeout(ZooKeeperChannel channel, DcsCall call)
+    {
+        var error = new ZooKeeperException(ZooKeeperCode.Timeout);
+        if (!call.Cancellation.IsCancellationRequested)
+        {
+            _connection.RecordFailure(channel.Server, error);
+        }
+
+        channel.Close(error);
     }
 
     private Task<ZooKeeperChannel> GetChannelAsync()
