@@ -18,7 +18,7 @@ internal sealed class ArchiveBypass(ServerContext context) : IDisposable
     /// <summary>Shorter, because a standby that follows the leader loses nothing by a needless bypass.</summary>
     private static readonly TimeSpan FollowingMargin = TimeSpan.FromSeconds(0.5);
 
-    /// <summary>The longest time that a promotion waits for each history file.</summary>
+    /// <summary>How long a promotion that requires the archive waits for each history file.</summary>
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan AssumedResponseTime = TimeSpan.FromSeconds(1);
@@ -74,11 +74,11 @@ internal sealed class ArchiveBypass(ServerContext context) : IDisposable
         }
 
         var archive = new ArchivedTimelines(context);
-        var timeout = mayBypass && HangTimeout < SearchTimeout ? HangTimeout : SearchTimeout;
+        var timeout = mayBypass ? HangTimeout : SearchTimeout;
         next = await archive.FindUnusedAsync(next, timeout, deadline, cancellationToken);
 
         // The search has shown no hang if it had less time than this archive may need.
-        var hadEnoughTime = timeout >= HangTimeout && context.Now < deadline;
+        var hadEnoughTime = context.Now < deadline;
         if (mayBypass && hadEnoughTime && archive.ResponseTime is null)
         {
             Begin();
