@@ -53,6 +53,25 @@ public class StalledStandbysTests
     }
 
     [Fact]
+    public void KeepsStandby_WhenSubstituteAdvancesButLags()
+    {
+        var node = CreatePrimary();
+        node.Probe("b", ("b", 9), ("c", 8));
+
+        Assert.Equal(Kept, node.Advance(TimeSpan.FromSeconds(1)).Probe("b", ("b", 9), ("c", 7)));
+    }
+
+    [Fact]
+    public void ReturnsToStandby_WhenItCatchesUpBeforeItsSubstitute()
+    {
+        var node = CreatePrimary();
+        Stall(node, seconds: 1, ("b", 9), ("c", 0));
+        node.WithSyncKey(2, "a").Probe("c", ("b", 9), ("c", 8));
+
+        Assert.Equal("names 'b'", node.Advance(TimeSpan.FromSeconds(1)).Probe("c", ("b", 0), ("c", 7)));
+    }
+
+    [Fact]
     public void BacksOff_WhenStandbyWasOnlySlow()
     {
         var node = CreatePrimary();

@@ -41,7 +41,16 @@ internal static class StalledStandbys
             return StandbyRank.Stalled;
         }
 
-        return IsBlocking(view, name) ? StandbyRank.Blocking : StandbyRank.Healthy;
+        return IsBlocking(view, name) || IsSlowSubstitute(view, name) ? StandbyRank.Blocking : StandbyRank.Healthy;
+    }
+
+    /// <summary>Returns whether a replaced standby has recovered and caught up sooner than its substitute.</summary>
+    private static bool IsSlowSubstitute(NodeView view, string name)
+    {
+        var caughtUp = view.State.Replication.CaughtUp;
+        return view.Settings.Sync.Mode == SyncMode.On
+            && !caughtUp.Contains(name)
+            && caughtUp.Any(other => !IsSynchronous(view, other) && FindStall(view, other)?.IsRecent(view.At) == true);
     }
 
     private static StandbyRank GetRankOfSubstitute(NodeView view, SqlReading.Answered sql, string name)
@@ -54,7 +63,7 @@ internal static class StalledStandbys
 
         var own = FindStall(view, name);
         var blocking = view.State.Replication.ParsedNames.Names.Where(other => IsBlocking(view, other));
-        if (blocking.Any(other => FindStall(view, other)?.Confirmed >= own?.Confirmed))
+        if (blocking.Any(other => own?.Confirmed < FindStall(view, other)?.Awaited))
         {
             return StandbyRank.Behind;
         }

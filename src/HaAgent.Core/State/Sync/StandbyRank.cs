@@ -11,7 +11,7 @@ internal enum StandbyRank
     /// <summary>It is synchronous, and commits have waited for it while another standby was ahead.</summary>
     Blocking,
 
-    /// <summary>It is not synchronous, and is not ahead of a standby that blocks commits.</summary>
+    /// <summary>It is not synchronous, and lacks WAL for which commits have been waiting.</summary>
     Behind,
 
     /// <summary>It has confirmed no WAL for <see cref="WalSenderProgress.StallTimeout"/>.</summary>

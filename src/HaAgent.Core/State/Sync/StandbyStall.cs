@@ -1,3 +1,4 @@
+using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Core.State.Sync;
@@ -24,6 +25,9 @@ internal sealed record StandbyStall(Lsn Confirmed)
     /// </summary>
     public bool HasTimedOut { get; private init; }
 
+    /// <summary>The primary's LSN at the start of the stall. A standby that lacks it would block commits too.</summary>
+    public Lsn Awaited { get; private init; }
+
     private Instant? OvertakenSince { get; init; }
 
     private Instant? LastStalledAt { get; init; }
@@ -35,8 +39,9 @@ internal sealed record StandbyStall(Lsn Confirmed)
 
     /// <summary>Applies a probe of the primary.</summary>
     /// <param name="isOvertaken">Whether commits are waiting, and another standby is ahead of this one.</param>
-    public StandbyStall WithProbe(Lsn confirmed, bool isOvertaken, Instant now)
+    public StandbyStall WithProbe(Lsn confirmed, bool isOvertaken, SqlReading.Answered sql)
     {
+        var now = sql.QueriedAt;
         var next =
             confirmed == Confirmed
                 ? this
@@ -45,6 +50,7 @@ internal sealed record StandbyStall(Lsn Confirmed)
         var timeout = now < LastStalledAt + BackoffDuration ? next.Timeout : MinTimeout;
         return next with
         {
+            Awaited = next.OvertakenSince is null ? sql.Position : next.Awaited,
             OvertakenSince = since,
             Timeout = timeout,
             HasTimedOut = now >= since + timeout,

@@ -86,7 +86,7 @@ public sealed record WalSenderProgress
             var isOvertaken =
                 sql.HasWaitingCommits && senders.Any(other => SyncCandidates.GetConfirmedLsn(other, sql) > lsn);
             var before = Stalls.GetValueOrDefault(sender.Pid) ?? new(lsn);
-            yield return new(sender.Pid, before.WithProbe(lsn, isOvertaken, sql.QueriedAt));
+            yield return new(sender.Pid, before.WithProbe(lsn, isOvertaken, sql));
         }
     }
 
