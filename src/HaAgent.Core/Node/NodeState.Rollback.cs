@@ -88,7 +88,13 @@ public sealed partial record NodeState
 
     private NodeState TrackRecovery(NodeView view)
     {
-        if (view.Cluster?.Recovery is not { AbandonedDcs: var abandoned } || abandoned == Data.Record.AbandonedDcs)
+        if (view.Cluster is not { Recovery: { } recovery } cluster)
+        {
+            return this;
+        }
+
+        var abandoned = cluster.HasRegainedAbandonedId ? 0 : recovery.AbandonedDcs;
+        if (abandoned == Data.Record.AbandonedDcs)
         {
             return this;
         }
@@ -298,7 +304,8 @@ public sealed partial record NodeState
                 {
                     Version = default,
                 };
-            record = record with { Dcs = cluster.Mark, Sync = sync };
+            var previous = record.Dcs.ClusterId == cluster.Mark.ClusterId ? record.PreviousDcs : record.Dcs.ClusterId;
+            record = record with { Dcs = cluster.Mark, PreviousDcs = previous, Sync = sync };
         }
 
         var isLeading = view.HasLease() && view.Sql() is { InRecovery: false } && data.WalEndIfBehind is null;

@@ -82,7 +82,7 @@ internal sealed class RecoverCommand : CtlCommand
         }
 
         lost.RequireUnconfigured();
-        var oldId = CheckOldId(await context.Dcs.ReadAsync(), givenId, record.DcsClusterId);
+        var oldId = CheckOldId(await context.Dcs.ReadAsync(), givenId, record);
         PrintPossibleLoss(context, await report, record);
         await context.ConfirmAsync(
             "Are the lost hosts switched off, and do you accept the loss?",
@@ -119,7 +119,7 @@ internal sealed class RecoverCommand : CtlCommand
         }
     }
 
-    private static ulong CheckOldId(ClusterState cluster, string givenId, ulong recordedId)
+    private static ulong CheckOldId(ClusterState cluster, string givenId, SurvivorRecord record)
     {
         var oldId = QuorumRecovery.ParseId(givenId);
         if (oldId == cluster.Mark.ClusterId)
@@ -130,10 +130,13 @@ internal sealed class RecoverCommand : CtlCommand
         }
 
         // The agent records the new ID once it leads.
-        var expectedId = recordedId == cluster.Mark.ClusterId ? cluster.Recovery?.AbandonedDcs ?? 0 : recordedId;
-        return oldId != 0 && (expectedId == oldId || expectedId == 0)
-            ? oldId
-            : throw new CtlException($"--old-etcd is '{givenId}', which is not the cluster ID of the old etcd.");
+        var expectedId = record.DcsClusterId == cluster.Mark.ClusterId ? record.PreviousDcs : record.DcsClusterId;
+        if (expectedId != 0 && expectedId != oldId)
+        {
+            throw new CtlException($"--old-etcd is '{givenId}', but the cluster ID of the old etcd is {expectedId:x}.");
+        }
+
+        return oldId != 0 ? oldId : throw new CtlException($"--old-etcd is '{givenId}', which is not a cluster ID.");
     }
 
     private static void PrintPossibleLoss(CtlContext context, MemberReport survivor, SurvivorRecord record)

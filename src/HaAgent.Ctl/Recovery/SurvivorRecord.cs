@@ -19,6 +19,9 @@ internal sealed class SurvivorRecord(JsonElement record)
     /// <summary>The cluster ID of the etcd that the last recovery has replaced; 0 if there was none.</summary>
     public ulong AbandonedDcs => QuorumRecovery.ParseId(record.GetText("abandoned_dcs"));
 
+    /// <summary>The cluster ID before <see cref="DcsClusterId"/>; 0 if there was none.</summary>
+    public ulong PreviousDcs => QuorumRecovery.ParseId(record.GetText("previous_dcs"));
+
     /// <summary>A lower bound for the end of the local WAL.</summary>
     public WalPosition Position => new(record.GetTimeline("timeline"), record.GetLsn("lsn"));
 

@@ -89,7 +89,10 @@ public sealed record ClusterState
     public QuorumRecovery? Recovery { get; init; }
 
     /// <summary>Whether this snapshot comes from the DCS that <see cref="Recovery"/> has replaced.</summary>
-    public bool IsAbandoned => Recovery?.AbandonedDcs == Mark.ClusterId;
+    public bool IsAbandoned => Recovery is { IsCopy: true } && Recovery.AbandonedDcs == Mark.ClusterId;
+
+    /// <summary>Whether this is the new DCS of a recovery, restored from a snapshot under the old one's ID.</summary>
+    public bool HasRegainedAbandonedId => Recovery is { IsCopy: false } && Recovery.AbandonedDcs == Mark.ClusterId;
 
     public OperationRecords Operations { get; init; } = OperationRecords.None;
 

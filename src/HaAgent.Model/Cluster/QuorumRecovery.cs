@@ -11,6 +11,9 @@ namespace HaAgent.Model.Cluster;
 /// <param name="Addresses">Where the old etcd may return, each as <c>HOST:PORT</c>.</param>
 public sealed record QuorumRecovery(ulong AbandonedDcs, ImmutableArray<string> Addresses)
 {
+    /// <summary>Whether this is the copy that marks the old etcd.</summary>
+    public bool IsCopy { get; init; }
+
     /// <summary>Parses a cluster ID in hexadecimal, as etcd logs it. Returns 0 for any other text.</summary>
     public static ulong ParseId(string? text) =>
         ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var id) ? id : 0;

@@ -50,6 +50,9 @@ public sealed record NodeRecord
     /// <summary>The last <see cref="QuorumRecovery.AbandonedDcs"/> that this node has seen; 0 if none.</summary>
     public ulong AbandonedDcs { get; init; }
 
+    /// <summary>The cluster ID that <see cref="Dcs"/> had before its present one; 0 if it has never changed.</summary>
+    public ulong PreviousDcs { get; init; }
+
     /// <summary>
     /// Whether the data may have commits that the recovery from a lost quorum has left behind. This ends when the node
     /// leads, has caught up with a leader, or gets other data.

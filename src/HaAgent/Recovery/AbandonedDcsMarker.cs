@@ -48,7 +48,8 @@ internal sealed partial class AbandonedDcsMarker(FeatureContext agent) : Backgro
         while (await wakeUps.Reader.ReadAsync(stoppingToken))
         {
             while (
-                agent.Status.Latest?.LastCluster is { IsAbandoned: false, Recovery: { } recovery }
+                agent.Status.Latest?.LastCluster
+                    is { HasRegainedAbandonedId: false, Recovery: { IsCopy: false } recovery }
                 && GetUnmarked(recovery) is [_, ..] addresses
             )
             {
@@ -88,7 +89,7 @@ internal sealed partial class AbandonedDcsMarker(FeatureContext agent) : Backgro
             return;
         }
 
-        if (cluster.Recovery?.AbandonedDcs == recovery.AbandonedDcs)
+        if (cluster.Recovery?.AbandonedDcs == recovery.AbandonedDcs && !cluster.HasRegainedAbandonedId)
         {
             _marked[address] = recovery.AbandonedDcs;
             return;
@@ -99,7 +100,7 @@ internal sealed partial class AbandonedDcsMarker(FeatureContext agent) : Backgro
             return;
         }
 
-        var value = RecoveryRecord.Write(recovery);
+        var value = RecoveryRecord.Write(recovery with { IsCopy = true });
         if (await dcs.WriteAsync(DcsRecord.Recovery, value, expected: null, Deadline, token) != WriteOutcome.Written)
         {
             LogFailure(dcs);

@@ -61,6 +61,21 @@ public class AbandonedDcsTests
         Assert.Equal(isRecovered, state.Data.Record.HasNewerHistory);
     }
 
+    [Fact]
+    public void AcceptsTheNewDcs_WhenItIsRestoredUnderTheOldId()
+    {
+        var node = Read(new(Given.Primary()), NewId, isMarked: true)
+            .WithDcs(cluster => cluster with { Mark = new(OldId, new(100)) });
+
+        Assert.False(node.View.UsesAbandonedDcs());
+    }
+
     private static ObservedNode Read(ObservedNode node, ulong id, bool isMarked) =>
-        node.WithDcs(cluster => cluster with { Mark = new(id, new(100)), Recovery = isMarked ? new(OldId, []) : null });
+        node.WithDcs(cluster =>
+            cluster with
+            {
+                Mark = new(id, new(100)),
+                Recovery = isMarked ? new(OldId, []) { IsCopy = id == OldId } : null,
+            }
+        );
 }

@@ -99,6 +99,20 @@ public sealed class SeparateClusterTests
     }
 
     [Fact]
+    public async Task RefusesFormerMember_ThatWasReinstalledAlone()
+    {
+        await using var etcd = await EtcdServers.StartAsync(new() { Members = 3 });
+        await etcd.WriteAsync("/service/batman/initialize", "42");
+        await using var agent = await EtcdTestAgent.StartReadyAsync("a", etcd.Hosts);
+
+        await etcd.KillAllAsync();
+        await etcd.Members[0].RestartAloneAsync();
+
+        agent.CallTimeout = TimeSpan.FromSeconds(5);
+        Assert.Equal(LeaseOutcome.Unknown, (await agent.AcquireAsync()).Outcome);
+    }
+
+    [Fact]
     public async Task SwitchesToProxy_ThatCouldNotBeCompared()
     {
         await using var etcd = await EtcdServers.StartAsync();

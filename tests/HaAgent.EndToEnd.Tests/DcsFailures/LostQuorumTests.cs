@@ -140,6 +140,9 @@ public sealed class LostQuorumTests : TakeoverTestBase
         await survivor.QueryAsync("INSERT INTO orders VALUES (3)");
         Assert.Equal("{1,3}", await ReadOrdersAsync(survivor));
         (await RunAsync(survivor, command)).EnsureSuccess();
+
+        var mistyped = await RunAsync(survivor, [.. command[..^1], "abc"]);
+        Assert.Contains($"old etcd is {command[^1]}", mistyped.Err, StringComparison.Ordinal);
     }
 
     private void StartWithEtcdOf(TestNode node, TestNode survivor)

@@ -26,6 +26,7 @@ public sealed class NodeRecordFileTests
         AllowsTakeover = true,
         WasUnreadable = true,
         AbandonedDcs = ulong.MaxValue,
+        PreviousDcs = 7,
         PredatesRecovery = true,
         RewindingTo = new(5),
         Acknowledged = new(new(2), new(0x7_0000_0028)),

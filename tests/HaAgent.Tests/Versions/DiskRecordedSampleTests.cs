@@ -64,6 +64,7 @@ public sealed class DiskRecordedSampleTests : IDisposable
             HasNewerHistory = true,
             WasUnreadable = true,
             AbandonedDcs = 0xcdf818194e3a8c32,
+            PreviousDcs = 0xcdf818194e3a8c32,
             PredatesRecovery = true,
             RewindingTo = new(5),
             StandbyConfigVersion = new(12),

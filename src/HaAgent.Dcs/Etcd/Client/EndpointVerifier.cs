@@ -86,6 +86,35 @@ internal sealed class EndpointVerifier(EtcdConnection connection)
             : GrpcStatus.SeparateCluster("the address lacks the keys of the etcd that was in use");
     }
 
+    /// <summary>Checks an endpoint that has responded with another cluster ID than the etcd in use.</summary>
+    /// <returns>Null if it may be the successor of that etcd; otherwise the reason to reject the response.</returns>
+    public async Task<GrpcStatus?> CheckOtherClusterAsync(EtcdAttempt attempt, IGrpcChannel channel)
+    {
+        if (attempt.Endpoint.IsUnverified)
+        {
+            return GrpcStatus.SeparateCluster("the reloaded address belongs to another etcd cluster");
+        }
+
+        if (connection.Voters is not { Count: > 1 })
+        {
+            return null;
+        }
+
+        var options = new GrpcCallOptions(attempt.Call.Deadline - connection.Now, connection.Login.Token);
+        var reply = await channel.UnaryAsync(EtcdMethods.MemberList, new(), options, attempt.Call.Cancellation);
+        if (reply.Message is not { } list)
+        {
+            return reply.Status.Origin == GrpcOrigin.Server ? null : reply.Status;
+        }
+
+        // One member may have been reinstalled while the others still have a quorum.
+        return list.Members.Count == 1
+            ? GrpcStatus.SeparateCluster(
+                "this server has become an etcd cluster of its own; if the others are lost, see docs/operate/lost-quorum.md"
+            )
+            : null;
+    }
+
     /// <summary>
     /// Starts the comparisons that are due. They must precede a switch, when the former endpoint no longer responds.
     /// </summary>
@@ -158,7 +187,9 @@ internal sealed class EndpointVerifier(EtcdConnection connection)
         other.Relation = relation;
         if (relation == EtcdRelation.Separate)
         {
-            connection.Notices.Add($"{other} belongs to another etcd cluster than {inUse}, and is not used");
+            connection.Notices.Add(
+                $"{other} belongs to another etcd cluster than {inUse}, and is not used. To move to it, list only that etcd and restart the agent"
+            );
         }
     }
 }

@@ -351,11 +351,10 @@ internal sealed class EtcdConnection : DcsConnection
         }
 
         // The other agents may still use the former cluster, and would elect a second leader there.
-        if (attempt.Endpoint.IsUnverified && TermTracker.IsOtherCluster(method.GetHeader(response)))
+        var isOtherCluster = TermTracker.IsOtherCluster(method.GetHeader(response));
+        if (isOtherCluster && await Verifier.CheckOtherClusterAsync(attempt, channel) is { } objection)
         {
-            return GrpcStatus
-                .SeparateCluster("the reloaded address belongs to another etcd cluster")
-                .WithEndpoint(attempt.Endpoint);
+            return objection.WithEndpoint(attempt.Endpoint);
         }
 
         attempt.Endpoint.IsUnverified = false;

@@ -10,7 +10,7 @@ public static class RecoveryRecord
     /// <summary>Returns null if the key is absent or unreadable.</summary>
     public static QuorumRecovery? Read(RecordValue? key, RecordProblems problems) =>
         key is not null && problems.ReadObject(key, Validate) is { } record
-            ? new(ReadId(record), [.. record.GetTexts("addresses")])
+            ? new(ReadId(record), [.. record.GetTexts("addresses")]) { IsCopy = record.IsTrue("copy") }
             : null;
 
     /// <summary>Returns the value of the key.</summary>
@@ -19,6 +19,7 @@ public static class RecoveryRecord
             new JsonObject
             {
                 ["abandoned_dcs"] = $"{recovery.AbandonedDcs:x}",
+                ["copy"] = recovery.IsCopy,
                 ["addresses"] = new JsonArray([.. recovery.Addresses.Select(address => JsonValue.Create(address))]),
             }
         );
