@@ -21,7 +21,9 @@ internal sealed partial class AbandonedDcsMarker(FeatureContext agent) : Backgro
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>Allows for a login to a host that is still booting.</summary>
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(12);
 
     private readonly ILogger _logger = agent.Log.CreateLogger("HaAgent.Recovery");
     private readonly ConcurrentDictionary<string, bool> _reportedFailures = [];
