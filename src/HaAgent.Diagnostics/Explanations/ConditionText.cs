@@ -116,7 +116,10 @@ internal static class ConditionText
     private static ConditionKind GetKind(Rule rule, Reason reason)
     {
         // A manual failover overrides the conditions of this kind.
-        if (rule.Method == ElectionRules.WaitIfDataIsOutdated || reason.Id == ReasonId.PrimaryMayBeRunning)
+        if (
+            rule.Method == ElectionRules.WaitIfDataIsOutdated
+            || reason.Id is ReasonId.PrimaryMayBeRunning or ReasonId.QuorumNotReached
+        )
         {
             return ConditionKind.OutdatedData;
         }

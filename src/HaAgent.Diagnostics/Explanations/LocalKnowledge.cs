@@ -71,7 +71,7 @@ public sealed record LocalKnowledge(
         }
 
         var reasons = view.IsLeaderless()
-            ? ElectionForecast.FindReasons(view, LocalRules)
+            ? ElectionForecast.FindReasons(view, GetRulesOfRunningElection(view))
             : ElectionForecast
                 .FindReasons(
                     ElectionForecast.Observe(view, ElectionForecast.WithLeaderLost(cluster), view.At),
@@ -95,6 +95,10 @@ public sealed record LocalKnowledge(
             ? conditions.Prepend(ConditionText.GuardUnavailable)
             : conditions;
     }
+
+    /// <remarks>After a rollback of the DCS, the required votes depend on the node record.</remarks>
+    private static Rule[] GetRulesOfRunningElection(NodeView view) =>
+        view.IsDcsRollbackSuspected() ? [.. LocalRules, Decider.GetRule(ElectionRules.WaitForQuorum)] : LocalRules;
 
     /// <summary>Returns the standbys that had stalled in the last HA cycle, and have not advanced since.</summary>
     private static List<string> FindStalledStandbys(SqlReading.Answered? sql, WalSenderProgress lastCycle)

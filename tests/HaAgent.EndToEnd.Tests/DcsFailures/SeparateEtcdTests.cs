@@ -84,6 +84,7 @@ public class SeparateEtcdTests : DoctorTestBase
         Assert.Equal("0", await B.QueryAsync("SELECT count(*) FROM pg_class WHERE relname = 'acknowledged'"));
         Assert.False(await B.IsWritableAsync());
         await WaitForLogAsync(B, "only one of its servers is left");
+        Assert.DoesNotContain("b would", (await Cluster.Ctl.RunAsync(["doctor"])).Out, StringComparison.Ordinal);
 
         (await Cluster.Ctl.RunAsync(["failover", "--candidate", "b", "--force"])).EnsureSuccess();
         await Cluster.WaitForLeaderAsync(B, LongTimeout);

@@ -296,7 +296,7 @@ internal static class ElectionRules
         return new Wait(new Reason(ToReasonId(ranking.Verdict), facts), GetRecheckTime(view));
     }
 
-    private static Decision? WaitForQuorum(NodeView view) =>
+    internal static Decision? WaitForQuorum(NodeView view) =>
         Eligibility.CheckQuorum(view) is { } reason ? new Wait(reason, GetRecheckTime(view)) : null;
 
     private static Decision? WaitForPeerWithTlsError(NodeView view)

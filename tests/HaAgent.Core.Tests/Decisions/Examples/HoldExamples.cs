@@ -48,7 +48,13 @@ internal static class HoldExamples
     ];
 
     private static Given Abandon(Given given) =>
-        given.WithCluster(cluster => cluster with { Mark = new(7, new(100)), Recovery = new(7, []) });
+        given.WithCluster(cluster =>
+            cluster with
+            {
+                Mark = new(7, new(100)),
+                Recovery = new(7, []) { IsCopy = true },
+            }
+        );
 
     private static Given With(Given given, LastingState record) =>
         given.WithCluster(cluster => cluster with { Operations = OperationRecords.None with { State = record } });
