@@ -2,7 +2,9 @@
 - name: Find the data directory, the WAL, and the files that the agent keeps next to them
   ansible.builtin.find:
     paths: "{{ item | dirname }}"
-    patterns: "{{ [item | basename] | product(['', '.haagent-*', '.failed', '.orphaned-*']) | map('join') | list }}"
+    patterns: >-
+      {{ [item | basename] | product(['', '.haagent-*', '.failed', '.orphaned-*', '.before-recovery-[0-9]*'])
+         | map('join') | list }}
     file_type: any
     hidden: true
   loop: >-
