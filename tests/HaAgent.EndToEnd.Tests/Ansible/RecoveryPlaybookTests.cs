@@ -24,6 +24,7 @@ public sealed class RecoveryPlaybookTests : IAsyncDisposable
         var (returned, replaced, survivor) = (_site["node1"], _site["node2"], _site["node3"]);
         await survivor.RunAsync($"{Psql} -c 'CREATE TABLE orders AS SELECT 1 AS id'");
         await _site.AssertRefusedAsync(Recover, "still responds");
+        await _site.AssertRefusedAsync($"{Recover},node3", "names every host");
 
         await Task.WhenAll(returned.SwitchOffAsync(), replaced.SwitchOffAsync());
         var clock = Stopwatch.StartNew();
@@ -52,6 +53,10 @@ public sealed class RecoveryPlaybookTests : IAsyncDisposable
         Assert.Equal("2", await survivor.QueryAsync("SELECT count(*) FROM pg_stat_replication"));
         Assert.Equal("2", await survivor.RunAsync($"{Psql} -c 'SELECT count(*) FROM orders'"));
         await _site.AssertUnchangedAsync("deploy");
+
+        await returned.RunAsync("test -e /var/lib/postgresql/demo/data.before-recovery-1/PG_VERSION");
+        await _site.RunAsync("remove_cluster -e haagent_remove_cluster=demo -e haagent_delete_data=demo");
+        await returned.RunAsync("test -z \"$(ls -A /var/lib/postgresql/demo)\"");
     }
 
     private static void Print(string goal, Stopwatch clock) =>
