@@ -36,7 +36,7 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
                 .DcsNoQuorum.Warning(
                     $"the {name} servers that can be reached have no quorum",
                     DescribeFailedServers(),
-                    $"Start or reconnect a majority of the {name} servers.",
+                    $"Start or reconnect a majority of the {name} servers. If they are lost, see docs/operate/lost-quorum.md.",
                     _command
                 )
                 .WithDetail(survey.Error),

@@ -45,9 +45,20 @@ internal static class QuorumForecast
         }
 
         // The server's host may have failed since the members last checked it.
-        var isHostInDoubt = survey.Reports.Any(report => report.Error is not null && SharesHost(voter, report.Name));
+        var isHostInDoubt = FindUnreachableMembers(survey).Any(name => SharesHost(voter, name));
         return isHealthy && isHostInDoubt ? null : isHealthy;
     }
+
+    /// <remarks>A takeover removes the key of the lost member, which is then not asked for a report.</remarks>
+    private static IEnumerable<NodeName> FindUnreachableMembers(ClusterSurvey survey) =>
+        survey
+            .Reports.Where(report => report.Error is not null)
+            .Select(report => report.Name)
+            .Concat(
+                from finding in survey.Reports.SelectMany(report => report.Findings ?? [])
+                where finding.Kind == FindingCatalog.HostDown && finding.IsFault
+                select new NodeName(finding.Member ?? "")
+            );
 
     private static QuorumOutcome Count(List<DcsVoter> voters, IReadOnlyList<NodeName> lost)
     {

@@ -24,7 +24,7 @@ internal static class AbsentMemberCheck
     {
         // Without a leader, an absent primary is the only one, as in failsafe mode.
         var status = context.Status;
-        if (status is not { LastCluster: { IsUnlocked: false } cluster, View: { } view })
+        if (status is not { LastCluster: { IsUnlocked: false, IsAbandoned: false } cluster, View: { } view })
         {
             return [];
         }

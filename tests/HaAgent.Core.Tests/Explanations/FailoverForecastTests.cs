@@ -56,6 +56,15 @@ public class FailoverForecastTests
     }
 
     [Fact]
+    public void QuorumIsUnknown_WhenHostOfAbsentMemberIsDown()
+    {
+        var down = FindingCatalog.HostDown.Warning("the host is down", "Start it.", "ping") with { Member = "x" };
+        var survey = Healthy().WithVoters("a", "a+ b+ x+").WithReport("b", report => report with { Findings = [down] });
+
+        Assert.Equal(QuorumOutcome.Unknown, FailoverForecast.Predict(survey).Quorum);
+    }
+
+    [Fact]
     public void PredictsElection_IfDcsHasOutlivedTheLeader() =>
         Assert.NotEmpty(FailoverForecast.Predict(Healthy().WithVoters("b", "a+ b+ c-").Down("a")).Successors);
 }

@@ -83,9 +83,10 @@ internal static class RouteRules
         };
     }
 
-    /// <summary>Returns whether the DCS was restored, or shows a primary on a timeline before the local one.</summary>
+    /// <summary>Returns whether the DCS was restored or abandoned, or shows a primary on an older timeline.</summary>
     public static bool IsDcsOutdated(NodeStatus status) =>
         status.IsDcsRolledBack
+        || status.LastCluster is { IsAbandoned: true }
         || (
             status.Cluster?.LeaderMember is { HasPrimaryRole: true, Timeline.IsKnown: true } leader
             && status.Postgres.Sql is SqlReading.Answered local
