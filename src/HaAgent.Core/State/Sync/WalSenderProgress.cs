@@ -68,13 +68,19 @@ public sealed record WalSenderProgress
             Stalls = None.Stalls.SetItems(TrackStalls(sql)),
         };
 
-        Position Track(Position? before, Lsn lsn) =>
-            before?.Lsn == lsn && lsn < sql.Position
-                ? before with
-                {
-                    BehindSince = before.BehindSince ?? sql.QueriedAt,
-                }
-                : new(lsn, sql.QueriedAt, BehindSince: lsn < sql.Position ? sql.QueriedAt : null);
+        Position Track(Position? before, Lsn lsn)
+        {
+            Instant? behindSince = lsn < sql.Position ? sql.QueriedAt : null;
+            if (before?.Lsn != lsn || behindSince is null)
+            {
+                return new(lsn, sql.QueriedAt, behindSince);
+            }
+
+            return before with
+            {
+                BehindSince = before.BehindSince ?? behindSince,
+            };
+        }
     }
 
     private IEnumerable<KeyValuePair<int, StandbyStall>> TrackStalls(SqlReading.Answered sql)

@@ -484,6 +484,22 @@ public class HealthCheckTests
         Assert.Equal(expected, (await api.SendAsync("OPTIONS", "/pgbouncer")).Code);
     }
 
+    [Theory]
+    [InlineData(false, 200)]
+    [InlineData(true, 503)]
+    public async Task PoolerCheckFails_UnderAnAbandonedDcs(bool isAbandoned, int expected)
+    {
+        var node = NodeStatusBuilder.Replica(TestApiServer.Clock);
+        var cluster = node.Cluster! with
+        {
+            Mark = new(7, new(100)),
+            Recovery = new(7, []) { IsCopy = isAbandoned },
+        };
+        node = node with { Pooler = new(IsUp: true, FollowsLeader: true), Cluster = cluster, LastCluster = cluster };
+        await using var api = await TestApiServer.StartAsync(node);
+        Assert.Equal(expected, (await api.SendAsync("OPTIONS", "/pgbouncer")).Code);
+    }
+
     [Fact]
     public async Task Returns503WithDocument_BeforeFirstPublishedStatus()
     {
