@@ -84,6 +84,9 @@ internal sealed class TakeoverRun(
         await fixture.MoveEtcdLeaderAsync(measured.LosesEtcdLeader ? victim : survivor);
         var clients = StartClients(victim, survivor);
         await Task.WhenAll(clients.Select(client => client.Writer.WaitForRowsAsync(20, Timeout)));
+
+        // The leader may still list the old connection of a member that has just returned.
+        await TestCluster.WaitUntilCaughtUpAsync(roles.Leader, [roles.Standby, roles.Replica], Timeout);
         if (agent.IsPatroni)
         {
             await WaitForLeasePhaseAsync(phase);
@@ -164,6 +167,12 @@ internal sealed class TakeoverRun(
         if (measured.Fault == TakeoverFault.HungServer)
         {
             node.GetPostgresProcesses().ToList().ForEach(process => LinuxProcesses.Send(process.Pid, Signal.Continue));
+
+            // Repeated stalls of one connection count as overload, so the rounds would not be independent.
+            var leader = await Cluster.WaitForLeaderAsync(Timeout);
+            await leader.QueryAsync(
+                $"SELECT pg_terminate_backend(pid) FROM pg_stat_replication WHERE application_name = '{node.Name}'"
+            );
             return;
         }
 
