@@ -27,6 +27,7 @@ public sealed class NodeRecordFileTests
         WasUnreadable = true,
         AbandonedDcs = ulong.MaxValue,
         PreviousDcs = 7,
+        KnownMembers = [new(new("b"), "http://10.0.0.2:8008/patroni")],
         PredatesRecovery = true,
         RewindingTo = new(5),
         Acknowledged = new(new(2), new(0x7_0000_0028)),
@@ -78,11 +79,13 @@ public sealed class NodeRecordFileTests
         using var reopened = await OpenAsync(a);
         var read = reopened.Read()!;
         Assert.Equal(Record.Sync.Voters.ToArray(), read.Sync.Voters.ToArray());
+        Assert.Equal(Record.KnownMembers, read.KnownMembers);
         Assert.Equal(Record.LastingState.ToJson(), read.LastingState.ToJson());
         Assert.Equal(
             Record with
             {
                 LastingState = read.LastingState,
+                KnownMembers = read.KnownMembers,
                 Sync = Record.Sync with { Voters = read.Sync.Voters, Version = DcsVersion.Absent },
             },
             read

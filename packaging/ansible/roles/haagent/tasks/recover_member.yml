@@ -9,7 +9,7 @@
          + _haagent_info.agent_config | regex_findall('replication replicator ([0-9.]+)/32') }}
     _haagent_new_plan:
       number: "{{ _haagent_host.recovery.number + 1 }}"
-      token: "{{ _haagent_common_name }}-{{ (2 ** 62) | random }}"
+      token: "{{ _haagent_common_name }}-{{ (2**62) | random }}"
       lost: "{{ _haagent_known_addresses | difference([_haagent_host.address]) | sort }}"
 
 - name: Check that all other hosts are named
