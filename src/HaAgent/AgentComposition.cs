@@ -71,6 +71,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
 
     // The adapters through which the HA loop observes and acts.
     private readonly LocalPostgresServer _postgres;
+    private readonly NodeRecordFile _nodeRecord;
     private readonly IAgentDcs _dcs;
     private readonly IServiceRegistry? _serviceRegistry;
     private readonly HttpPeerClient _peers;
@@ -119,7 +120,13 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             throw;
         }
 
-        return new AgentComposition(options, log, settings, instanceLock, postgres);
+        var nodeRecord = await NodeRecordFile.OpenAsync(
+            options.Postgres,
+            options.ClusterPrefix,
+            Clock,
+            log.CreateLogger("HaAgent.Postgres")
+        );
+        return new AgentComposition(options, log, settings, instanceLock, postgres, nodeRecord);
     }
 
     private AgentComposition(
@@ -127,7 +134,8 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         AgentLog log,
         SettingsSource settings,
         InstanceLock instanceLock,
-        LocalPostgresServer postgres
+        LocalPostgresServer postgres,
+        NodeRecordFile nodeRecord
     )
     {
         _options = options;
@@ -135,6 +143,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _settings = settings;
         _instanceLock = instanceLock;
         _postgres = postgres;
+        _nodeRecord = nodeRecord;
         _logger = log.CreateLogger("HaAgent.Host");
         _identity = CreateIdentity();
         Status = new ServiceStatus(SdNotify.FromEnvironment(), Clock, _logger);
@@ -234,13 +243,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
 
     private async Task<int> RunLoopAsync(DuplicateNameCheck nameCheck, IServiceProvider services)
     {
-        using var nodeRecord = await NodeRecordFile.OpenAsync(
-            _options.Postgres,
-            _options.ClusterPrefix,
-            Clock,
-            _log.CreateLogger("HaAgent.Postgres")
-        );
-        using var loop = CreateLoop(nodeRecord, services);
+        using var loop = CreateLoop(services);
         loop.CycleCompleted += OnCycleCompleted;
         _shutdown.ForwardTo(loop.RequestShutdown);
 
@@ -350,6 +353,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     public async ValueTask DisposeAsync()
     {
         _alarms.Dispose();
+        _nodeRecord.Dispose();
         await (_serviceRegistry?.DisposeAsync() ?? ValueTask.CompletedTask);
         await _dcs.DisposeAsync();
         await _postgres.DisposeAsync();
@@ -390,7 +394,8 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         // A primary that was left with a short lease cannot wait long for an unreachable DCS server.
         var retryTimeout = (current.ShortTiming ?? current.Timing).RetryTimeout;
         var timing = new Timing(current.Ttl, current.LoopWait, retryTimeout);
-        return _options.Dcs.Start(timing, Clock, new Random(_random.Next()), _log.CreateLogger("HaAgent.Dcs"));
+        var backend = _options.Dcs.WithRecordedMark(_nodeRecord.Read()?.Dcs ?? default);
+        return backend.Start(timing, Clock, new Random(_random.Next()), _log.CreateLogger("HaAgent.Dcs"));
     }
 
     private EventRecorder CreateEventRecorder()
@@ -453,7 +458,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         return new ClusterJoinCheck(_dcs, backendCheck, _postgres, nameCheck, _rest, context);
     }
 
-    private HaLoop CreateLoop(NodeRecordFile nodeRecord, IServiceProvider services)
+    private HaLoop CreateLoop(IServiceProvider services)
     {
         var dependencies = new HaLoopDependencies
         {
@@ -464,7 +469,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             Guard = _guard,
             FloatingIp = services.GetService<IFloatingIp>(),
             PromiseFile = new PromiseFile(_options.Postgres, _options.ClusterPrefix, Clock),
-            NodeRecordFile = nodeRecord,
+            NodeRecordFile = _nodeRecord,
             Scripts = _scripts,
             Poolers = services.GetService<IConnectionPoolers>(),
             Settings = _settings,

@@ -84,6 +84,13 @@ internal sealed class RecoverCommand : CtlCommand
         lost.RequireUnconfigured();
         var oldId = CheckOldId(await context.Dcs.ReadAsync(), givenId, record);
         PrintPossibleLoss(context, await report, record);
+        if (record.DcsClusterId == 0)
+        {
+            context.Terminal.WriteLine(
+                "Warning: without a node record, --old-etcd cannot be checked. If it is wrong, returning hosts are not fenced."
+            );
+        }
+
         await context.ConfirmAsync(
             "Are the lost hosts switched off, and do you accept the loss?",
             "Nothing was changed."

@@ -1,3 +1,4 @@
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using Microsoft.Extensions.Logging;
 
@@ -16,6 +17,10 @@ public interface IDcsBackend
     /// </summary>
     /// <param name="clock">Measures lease deadlines, so it must keep counting while the host is suspended.</param>
     IAgentDcs Start(Timing timing, TimeProvider clock, Random random, ILogger log);
+
+    /// <summary>Returns the backend for a node that has read the DCS before this agent started.</summary>
+    /// <param name="mark">The mark from the node record; the default value if there is none.</param>
+    IDcsBackend WithRecordedMark(DcsMark mark) => this;
 
     /// <summary>Waits for the lookups of the configured hosts, for a command that does not retry for long.</summary>
     Task ResolveHostsAsync(CancellationToken cancellationToken);

@@ -2,6 +2,7 @@ using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd.Doctor;
 using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using HaAgent.Net;
 using Microsoft.Extensions.Logging;
@@ -19,6 +20,8 @@ internal sealed class EtcdBackend(EtcdOptions options) : IDcsBackend
 
     public IAgentDcs Start(Timing timing, TimeProvider clock, Random random, ILogger log) =>
         new EtcdDcs(options, new(options, CacheTiming.From(timing), clock, random, log));
+
+    public IDcsBackend WithRecordedMark(DcsMark mark) => new EtcdBackend(options with { RecordedMark = mark });
 
     public Task ResolveHostsAsync(CancellationToken cancellationToken) =>
         Task.WhenAll(options.Endpoints.Select(url => HostResolver.Shared.PrepareAsync(url, cancellationToken)));

@@ -40,6 +40,12 @@ public class SeparateEtcdTests : DoctorTestBase
         Assert.Empty(await second.ReadAllAsync("/"));
         Assert.Empty(await third.ReadAllAsync("/"));
 
+        // The node record shows a restarted agent that the only etcd within reach is not the one that it has used.
+        await B.StopAsync(LongTimeout);
+        Start(B, $"{second.Hosts},{link.Endpoint}");
+        await WaitForLogAsync(B, $"the cluster may still use {link.Endpoint}");
+        Assert.Empty(await second.ReadAllAsync("/"));
+
         // With only its own etcd, b cannot know of the other one. A restart does not make a forget b.
         await B.KillHostAsync();
         await A.StopAsync(LongTimeout);

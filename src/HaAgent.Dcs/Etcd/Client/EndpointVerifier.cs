@@ -10,7 +10,7 @@ using Mvccpb;
 namespace HaAgent.Dcs.Etcd.Client;
 
 /// <summary>Keeps an agent from using more than one etcd cluster. See docs/adr/0102-one-etcd.md.</summary>
-internal sealed class EndpointVerifier(EtcdConnection connection)
+internal sealed class EndpointVerifier(EtcdConnection connection, DcsMark recordedMark)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(9);
@@ -20,8 +20,8 @@ internal sealed class EndpointVerifier(EtcdConnection connection)
     private Task _searching = Task.CompletedTask;
     private Instant _nextSearchAt;
 
-    /// <summary>The addresses of separate clusters before a bootstrap; null until the first search has ended.</summary>
-    private volatile Uri[]? _separate;
+    /// <summary>Null until the first search has ended.</summary>
+    private volatile SearchResult? _search;
     private volatile bool _hasSeenCluster;
     private volatile KeyValue? _initializeKey;
     private Task _comparing = Task.CompletedTask;
@@ -42,7 +42,7 @@ internal sealed class EndpointVerifier(EtcdConnection connection)
         var initializeKey = read.Kvs.FirstOrDefault(key => key.Key.ToStringUtf8() == path);
         if (!_hasSeenCluster && initializeKey is null)
         {
-            return await CheckBeforeBootstrapAsync(attempt);
+            return await CheckEmptyEtcdAsync(read.Header, attempt);
         }
 
         if (attempt.Endpoint.Relation == EtcdRelation.Unknown)
@@ -140,38 +140,53 @@ internal sealed class EndpointVerifier(EtcdConnection connection)
     }
 
     /// <remarks>The search outlasts the attempt, which may have too little time left to reach any address.</remarks>
-    private async Task<GrpcStatus?> CheckBeforeBootstrapAsync(EtcdAttempt attempt)
+    private async Task<GrpcStatus?> CheckEmptyEtcdAsync(ResponseHeader read, EtcdAttempt attempt)
     {
         lock (_lock)
         {
             if (connection.Now >= _nextSearchAt)
             {
                 _nextSearchAt = connection.Now + RetryInterval;
-                _searching = SearchAsync(attempt.Endpoint.Address);
+                _searching = SearchAsync(attempt.Endpoint.Address, DiffersFromRecord(read));
             }
         }
 
-        if (_separate is null)
+        if (_search is null)
         {
             var delay = attempt.Call.Deadline.DelayFrom(connection.Now) / 2;
             await _searching.WaitAsync(delay, connection.Clock, attempt.Call.Cancellation).IgnoreErrors();
             attempt.Call.Cancellation.ThrowIfCancellationRequested();
         }
 
-        return _separate switch
+        return _search switch
         {
             null => GrpcStatus.Unconfirmed("the addresses of etcd are being compared"),
-            [] => null,
-            var separate => GrpcStatus.SeparateCluster(
-                $"{EtcdComparison.Describe(separate)}; join the servers into one cluster, or correct the addresses"
+            { Separate.Length: > 0 } search => GrpcStatus.SeparateCluster(
+                $"{EtcdComparison.Describe(search.Separate)}; join the servers into one cluster, or correct the addresses"
             ),
+            { Suspect: { } address } => GrpcStatus.SeparateCluster(
+                $"this single server lacks the cluster's keys, and the cluster may still use {address.Authority}; if that etcd is gone, remove its address and restart the agent"
+            ),
+            _ => null,
         };
     }
 
-    private async Task SearchAsync(Uri reference)
+    /// <summary>Returns whether the node has used another etcd. Deleting the keys does not lower the revision.</summary>
+    private bool DiffersFromRecord(ResponseHeader read) =>
+        recordedMark.ClusterId != 0
+        && (read.ClusterId != recordedMark.ClusterId || read.Revision < recordedMark.Version.ToNumber());
+
+    private async Task SearchAsync(Uri reference, bool differsFromRecord)
     {
         var comparison = new EtcdComparison(connection, new(connection.Now + Timeout, CancellationToken.None));
-        _separate = await comparison.FindSeparateAsync(reference, Endpoints.Select(endpoint => endpoint.Address));
+
+        // An etcd with several members was joined on purpose, but a package starts a single one on every host.
+        var mayBeStray = differsFromRecord && !await comparison.HasSeveralMembersAsync(reference);
+        var addresses = await comparison.CompareAllAsync(reference, Endpoints.Select(endpoint => endpoint.Address));
+        _search = new SearchResult(
+            EtcdComparison.ListSeparate(reference, addresses),
+            mayBeStray ? addresses[EtcdRelation.Unknown].FirstOrDefault() : null
+        );
     }
 
     private async Task CompareAsync(EtcdEndpoint inUse, EtcdEndpoint other, CancellationToken cancellationToken)
@@ -192,4 +207,8 @@ internal sealed class EndpointVerifier(EtcdConnection connection)
             );
         }
     }
+
+    /// <param name="Separate">The addresses of separate clusters.</param>
+    /// <param name="Suspect">An address that could not be compared, and may lead to the recorded etcd.</param>
+    private sealed record SearchResult(Uri[] Separate, Uri? Suspect);
 }

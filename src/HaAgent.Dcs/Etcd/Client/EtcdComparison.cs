@@ -21,12 +21,22 @@ internal sealed class EtcdComparison(EtcdConnection connection, DcsCall call)
         $"{string.Join(", ", separate.Select(url => url.Authority))} do not belong to one etcd cluster";
 
     /// <summary>Returns the reference and the addresses of other clusters; empty if none is proven to be one.</summary>
-    public async Task<Uri[]> FindSeparateAsync(Uri reference, IEnumerable<Uri> addresses)
+    public static Uri[] ListSeparate(Uri reference, ILookup<EtcdRelation, Uri> addresses) =>
+        addresses.Contains(EtcdRelation.Separate) ? [reference, .. addresses[EtcdRelation.Separate]] : [];
+
+    /// <summary>Groups the other addresses by their relation to the reference.</summary>
+    public async Task<ILookup<EtcdRelation, Uri>> CompareAllAsync(Uri reference, IEnumerable<Uri> addresses)
     {
         var others = addresses.Except([reference]).ToList();
         var relations = await Task.WhenAll(others.Select(other => CompareAsync(reference, other)));
-        var separate = others.Where((_, index) => relations[index] == EtcdRelation.Separate).ToList();
-        return separate.Count == 0 ? [] : [reference, .. separate];
+        return relations.Zip(others).ToLookup(pair => pair.First, pair => pair.Second);
+    }
+
+    /// <summary>Returns whether the server has responded with a list of more than one member.</summary>
+    public async Task<bool> HasSeveralMembersAsync(Uri address)
+    {
+        using var server = new Server(connection, address, call);
+        return await server.CallAsync(EtcdMethods.MemberList, new()) is { Members.Count: > 1 };
     }
 
     public async Task<EtcdRelation> CompareAsync(Uri reference, Uri address)

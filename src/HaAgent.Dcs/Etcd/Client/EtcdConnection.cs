@@ -69,7 +69,7 @@ internal sealed class EtcdConnection : DcsConnection
         Login = new EtcdLogin(options.User, options.SectionName, Notices, log);
         OpenChannel = connect ?? Connect;
         Endpoints = new EtcdEndpoints(options.Endpoints, OpenChannel, random);
-        Verifier = new EndpointVerifier(this);
+        Verifier = new EndpointVerifier(this, options.RecordedMark);
         if (options.Endpoints[0].Scheme == EtcdOptions.SrvScheme)
         {
             var discovery = new SrvDiscovery(options, new SrvResolver(options.NameServers), clock);

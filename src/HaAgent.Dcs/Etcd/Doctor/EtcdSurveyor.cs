@@ -74,7 +74,10 @@ internal sealed class EtcdSurveyor(EtcdOptions options, TimeProvider clock, Canc
 
         using var connection = new EtcdConnection(options, CacheTiming.Default, clock, new(), NullLogger.Instance);
         var comparison = new EtcdComparison(connection, new(connection.Now + Timeout, cancellationToken));
-        var separate = await comparison.FindSeparateAsync(readable[0], readable);
+        var separate = EtcdComparison.ListSeparate(
+            readable[0],
+            await comparison.CompareAllAsync(readable[0], readable)
+        );
         return separate.Length == 0 ? null : EtcdComparison.Describe(separate);
     }
 

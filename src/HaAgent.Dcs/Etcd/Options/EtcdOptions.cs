@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Dcs.Records;
 using HaAgent.Dcs.Settings;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using static HaAgent.Model.Settings.SettingTraits;
@@ -34,6 +35,9 @@ public sealed record EtcdOptions
 
     /// <summary>Whether to use the client URLs in etcd's member list. False if etcd is behind a proxy.</summary>
     public bool DiscoverMembers { get; init; } = true;
+
+    /// <summary>The etcd that this node has used before the agent started; the default value if none.</summary>
+    internal DcsMark RecordedMark { get; init; }
 
     /// <summary>The name of the configuration section, for error messages.</summary>
     public string SectionName { get; init; } = "etcd3";
