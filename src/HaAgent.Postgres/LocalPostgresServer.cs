@@ -139,8 +139,8 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
     /// </summary>
     public event Action? SourceArchiveDetected;
 
-    /// <summary>The measurements for <c>haagentctl doctor</c>.</summary>
-    public PostgresDoctor Doctor => new(_context);
+    /// <summary>The access of the optional features to the server.</summary>
+    internal ServerContext Context => _context;
 
     /// <summary>The current result of merging the local and the dynamic configuration.</summary>
     public PostgresEffectiveConfiguration Configuration => _context.Configuration;
@@ -169,7 +169,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
         var server = new LocalPostgresServer(
             new ServerContext(options, dynamicConfig, clock, log, postmasterLog ?? log)
         );
-        string[] markers = [PgCtl.MarkerVariable, WalArchiveCommands.MarkerVariable, BackupTool.MarkerVariable];
+        string[] markers = [PgCtl.MarkerVariable, WalArchiveCommands.MarkerVariable, PgBackRestCommand.MarkerVariable];
         foreach (var process in await OrphanedTools.KillAllAsync(options, clock, markers))
         {
             PgLog.OrphanedToolKilled(log, process);
@@ -203,12 +203,6 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
     /// </param>
     public void Configure(PostgresOptions options, JsonObject dynamicConfig) =>
         _context.Configure(options, dynamicConfig);
-
-    /// <param name="settings">The local configuration.</param>
-    public BackupTool GetBackupTool(JsonObject settings) => new(_context, settings);
-
-    /// <param name="settings">The local configuration.</param>
-    public LocalOperations GetOperations(JsonObject settings) => new(_context, settings);
 
     public void RequestProbe() => _monitor.RequestPoll();
 
@@ -522,8 +516,9 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
             return configured;
         }
 
-        var tool = GetBackupTool(settings: []);
-        return tool.UsesPgBackRest ? tool.GetWalCommand(_context.DataDirectory) : null;
+        return PgBackRestCommand.FromArchiveCommand(_context) is { } pgBackRest
+            ? PgBackRestCommand.GetRestoreCommand(pgBackRest, _context.DataDirectory)
+            : null;
     }
 
     /// <summary>

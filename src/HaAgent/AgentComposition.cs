@@ -1,3 +1,4 @@
+using HaAgent.Operations;
 using System.Text.Json.Nodes;
 using HaAgent.Checks;
 using HaAgent.Configuration.Local;
@@ -172,7 +173,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _peers = new HttpPeerClient(Clock, log, options.Ctl);
         _scripts = new OperatorScripts(Clock, log.CreateLogger("HaAgent.Scripts"));
         _events = CreateEventRecorder();
-        _inPlaceRestart = new InPlaceRestart(options.Local, _logger);
+        _inPlaceRestart = new InPlaceRestart(options.Local, OperationRunner.FindRestartObstacle, _logger);
         HostLog.Starting(
             _logger,
             ProductVersion.Current,

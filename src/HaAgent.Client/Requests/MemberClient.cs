@@ -1,7 +1,6 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
-using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Doctor;
 using HaAgent.Model.Formats;
@@ -42,21 +41,6 @@ public abstract class MemberClient(TimeProvider clock, TimeSpan connectTimeout, 
             ? $"{member.Name} has published no api_url"
             : $"{member.Name} has published an api_url that is not a URL: {member.ApiUrl}";
         return Task.FromResult(new MemberReply(Status: null, problem, MemberFailure.UnusableUrl, IsUnsent: true));
-    }
-
-    /// <summary>Requests <c>GET /why</c>, to which Patroni responds with its status document.</summary>
-    public Task<MemberReport> GetReportAsync(Member member, CancellationToken cancellationToken) =>
-        GetReportAsync(member, runsChecks: true, cancellationToken);
-
-    /// <inheritdoc cref="GetReportAsync(Member, CancellationToken)"/>
-    /// <param name="runsChecks">False to accept the last results of the member's checks, whatever their age.</param>
-    public async Task<MemberReport> GetReportAsync(Member member, bool runsChecks, CancellationToken cancellationToken)
-    {
-        var reply = await GetAsync(member, runsChecks ? "why" : "why?cached", MemberReport.Timeout, cancellationToken)
-            .ConfigureAwait(false);
-        return reply.Status is null
-            ? MemberReport.Unreachable(member.Name, reply.Text)
-            : MemberReport.Parse(member.Name, reply.Text);
     }
 
     /// <summary>Asks for the clients that hold up a switchover. Returns null if the request fails.</summary>

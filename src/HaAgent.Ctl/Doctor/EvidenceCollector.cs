@@ -133,7 +133,7 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
         var (local, others) = await MemberSurvey.AskForMembersAsync(context, url);
         var requests = others.Select(async member => new MemberEvidence(
             member,
-            await context.Api.GetReportAsync(member, context.Cancellation)
+            await MemberSurvey.FetchAsync(context, member)
         ));
         return [new(new Member { Name = local.Name, ApiUrl = url }, local), .. await Task.WhenAll(requests)];
     }
@@ -146,7 +146,7 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
             return member;
         }
 
-        var current = await context.Api.GetReportAsync(member.Record, context.Cancellation);
+        var current = await MemberSurvey.FetchAsync(context, member.Record);
         return current is { State: "running", Answer.InRecovery: false }
             ? member
             : member with

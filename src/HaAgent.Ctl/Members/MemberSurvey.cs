@@ -70,6 +70,9 @@ internal static class MemberSurvey
     }
 
     /// <summary>Requests the report of one member. An error is returned in the report.</summary>
-    public static Task<MemberReport> FetchAsync(CtlContext context, Member member) =>
-        context.Api.GetReportAsync(member, context.Cancellation);
+    public static async Task<MemberReport> FetchAsync(CtlContext context, Member member)
+    {
+        var reply = await context.Api.GetAsync(member, "why", MemberReport.Timeout, context.Cancellation);
+        return MemberReport.FromReply(member.Name, reply.Status, reply.Text);
+    }
 }

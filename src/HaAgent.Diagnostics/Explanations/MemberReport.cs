@@ -70,6 +70,12 @@ public sealed record MemberReport(NodeName Name, PeerResponse Response)
     public static MemberReport Unreachable(NodeName name, string error) =>
         new(name, new PeerResponse.Unreachable(PeerFailure.TimedOut)) { Error = error };
 
+    /// <summary>Converts the outcome of <c>GET /why</c>, to which Patroni responds with its status document.</summary>
+    /// <param name="status">The HTTP status code; null if no response arrived.</param>
+    /// <param name="text">The body, or the reason why no response arrived.</param>
+    public static MemberReport FromReply(NodeName name, int? status, string text) =>
+        status is null ? Unreachable(name, text) : Parse(name, text);
+
     /// <summary>Parses a response with any status code. An unusable body yields a report with an error.</summary>
     /// <param name="name">The expected member, or <see cref="NodeName.None"/> to take the name from the body.</param>
     public static MemberReport Parse(NodeName name, string body)

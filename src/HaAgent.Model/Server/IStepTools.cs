@@ -26,6 +26,12 @@ public interface IStepTools
     /// </summary>
     Task CheckCommitAsync(CancellationToken cancellationToken);
 
+    /// <summary>Checks that there is a backup to test, and room for it.</summary>
+    Task CheckRestoreTestAsync(CancellationToken cancellationToken);
+
+    /// <summary>Restores the latest backup into a scratch directory, and recovers it to the restore point.</summary>
+    Task<StepOutcome> TestRestoreAsync(string restorePoint, CancellationToken cancellationToken);
+
     /// <summary>Deletes the data that restores have kept, and returns whether there was any.</summary>
     Task<bool> DiscardKeptDataAsync();
 
@@ -55,12 +61,6 @@ public interface IBackups
     /// <summary>Checks for a usable backup of this generation, with continuous WAL after it.</summary>
     /// <returns><see cref="StepOutcome.HasBackup"/> or an error; neither if the tool cannot list backups.</returns>
     Task<StepOutcome> FindBackupAsync(ClusterGeneration generation, CancellationToken cancellationToken);
-
-    /// <summary>Checks that there is a backup to test, and room for it.</summary>
-    Task CheckRestoreTestAsync(CancellationToken cancellationToken);
-
-    /// <summary>Restores the latest backup into a scratch directory, and recovers it to the restore point.</summary>
-    Task<StepOutcome> TestRestoreAsync(string restorePoint, CancellationToken cancellationToken);
 
     /// <summary>Returns whether the last attempt to archive a file has succeeded.</summary>
     Task<bool> IsArchivingAsync(CancellationToken cancellationToken);

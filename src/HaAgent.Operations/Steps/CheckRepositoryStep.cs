@@ -12,8 +12,9 @@ internal sealed class CheckRepositoryStep : StepType
 
     internal override async Task<StepOutcome?> ExecuteAsync(StepContext step)
     {
-        var (backups, isTest) = (step.Tools.Backups, step.Operation.Request.Kind == OperationKind.Verify);
-        await (isTest ? backups.CheckRestoreTestAsync(step.Cancellation) : backups.CheckAsync(step.Cancellation));
+        var tools = step.Tools;
+        var isTest = step.Operation.Request.Kind == OperationKind.Verify;
+        await (isTest ? tools.CheckRestoreTestAsync(step.Cancellation) : tools.Backups.CheckAsync(step.Cancellation));
         return new();
     }
 }

@@ -13,6 +13,6 @@ internal sealed class VerifyStep : StepType
     {
         // The test follows this member's timeline.
         await step.CatchUpAsync();
-        return await step.Tools.Backups.TestRestoreAsync(step.RestorePoint, step.Cancellation);
+        return await step.Tools.TestRestoreAsync(step.RestorePoint, step.Cancellation);
     }
 }

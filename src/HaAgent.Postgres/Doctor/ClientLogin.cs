@@ -16,7 +16,7 @@ public sealed record ClientLogin(UserCredentials User, string Database)
 
     /// <summary>Returns the fault, or null if each of the concurrent logins has got a writable session.</summary>
     public async Task<Finding?> CheckAsync(
-        PoolerAddress address,
+        SqlAddress address,
         int logins,
         AdviceCommands commands,
         TimeProvider clock
@@ -53,7 +53,7 @@ public sealed record ClientLogin(UserCredentials User, string Database)
             );
     }
 
-    private async Task<object?[]> QueryAsync(PoolerAddress address, TimeProvider clock)
+    private async Task<object?[]> QueryAsync(SqlAddress address, TimeProvider clock)
     {
         var source = PostgresConnections.GetPlainSource(address.Host, address.Port, User, Database, TimeoutSeconds);
         var timeout = TimeSpan.FromSeconds(TimeoutSeconds);

@@ -1,3 +1,5 @@
+using static HaAgent.Postgres.Archiving.PgBackRestCommand;
+using HaAgent.Postgres.Archiving;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
@@ -16,9 +18,6 @@ namespace HaAgent.Postgres.Operations;
 /// <remarks>A failure is a <see cref="StepFailedException"/>.</remarks>
 public sealed partial class BackupTool : IBackups
 {
-    /// <summary>Marks the processes that the next agent must kill before it repeats the step.</summary>
-    internal const string MarkerVariable = "HAAGENT_BACKS_UP";
-
     private const string ShowWarnings = "--log-level-console=warn";
     private const string UntestedBackup = "a restore of the new backup";
     private const string UnlistedBackup = "the new backup, because haagent.backup.list_command is not set";
@@ -27,9 +26,6 @@ public sealed partial class BackupTool : IBackups
     private const int MissingStanzaStatus = 1;
     private const int NoBackupStatus = 2;
     private const int MissingInfoFileStatus = 3;
-    private const int UnreadableRepositoryStatus = 99;
-    private static readonly TimeSpan ListTimeout = TimeSpan.FromMinutes(1);
-
     /// <summary>The first version of pgBackRest that can send a backup to a repository host.</summary>
     private static readonly Version RemoteBackupVersion = new(2, 55);
 
@@ -51,8 +47,6 @@ public sealed partial class BackupTool : IBackups
 
     /// <summary>The cluster whose backups are listed; null for that of the data directory.</summary>
     internal string? SystemIdentifier { get; set; }
-
-    public RestoreTest RestoreTest => new(_context, this, _settings);
 
     private bool IsSuspended => _context.Configuration.IsArchivingSuspended;
 
@@ -118,36 +112,9 @@ public sealed partial class BackupTool : IBackups
         return verdicts;
     }
 
-    /// <summary>Returns false only if pgBackRest shows that its stanza has no WAL of this database system.</summary>
-    internal async Task<bool> MayHaveWalAsync(string systemId, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return JsonInput
-                .Parse(await QueryAsync(["info"], cancellationToken))
-                .GetItems()
-                .Any(stanza =>
-                    stanza.GetInteger("status", "code") == UnreadableRepositoryStatus
-                    || (
-                        stanza.GetItems("db").Any(database => $"{database.GetField("system-id")}" == systemId)
-                        && stanza.GetItems("archive").Any(archive => archive.GetText("max") is not null)
-                    )
-                );
-        }
-        catch (StepFailedException)
-        {
-            return true;
-        }
-    }
-
     /// <summary>Checks that there is a tool, and that it can read its repository if it can list it.</summary>
     public Task CheckAsync(CancellationToken cancellationToken) =>
         CanList || CreateCommand is null ? ListAsync(cancellationToken) : Task.CompletedTask;
-
-    public Task CheckRestoreTestAsync(CancellationToken cancellationToken) => RestoreTest.CheckAsync(cancellationToken);
-
-    public Task<StepOutcome> TestRestoreAsync(string restorePoint, CancellationToken cancellationToken) =>
-        RestoreTest.RunAsync(restorePoint, cancellationToken);
 
     public async Task<bool?> NeedsRepositoryHostAsync(CancellationToken cancellationToken)
     {
@@ -459,15 +426,8 @@ public sealed partial class BackupTool : IBackups
         RunAsync([.. PgBackRest, ShowWarnings, "stanza-upgrade"], ProcessRunner.UntilStalled, cancellationToken);
 
     /// <summary>Returns a <c>restore_command</c> that shares no spool with the server; null for another tool.</summary>
-    /// <remarks>PostgreSQL would take any exit code up to 125 for the end of the archive.</remarks>
-    internal string? GetWalCommand(string directory)
-    {
-        string[] options = ["--no-archive-async", $"--pg1-path={directory}", "archive-get"];
-        return RestoresWithPgBackRest
-            ? string.Join(' ', PgBackRest.Concat(options).Select(ShellArguments.Quote))
-                + " %f %p || exit $(($? == 1 ? 1 : 126))"
-            : null;
-    }
+    internal string? GetWalCommand(string directory) =>
+        RestoresWithPgBackRest ? PgBackRestCommand.GetRestoreCommand(PgBackRest, directory) : null;
 
     private static string[]? Expand(string[]? command, string placeholder, string value) =>
         command?.Select(argument => argument.Replace(placeholder, value, StringComparison.Ordinal)).ToArray();
@@ -542,31 +502,17 @@ public sealed partial class BackupTool : IBackups
             backup.GetText("archive", field) is { } segment && WalSegment.IsSegmentName(segment) ? segment : null;
     }
 
-    private string[]? FindPgBackRest()
-    {
-        if (!IsSuspended && BackupSchema.PgBackRest.Read(_settings) is { } configured)
-        {
-            return configured;
-        }
-
-        var command = _context.Configuration.GetParameters(isPrimary: true).GetValueOrDefault("archive_command")
-            ?? _context.ReadConfFiles().FindEffective("archive_command")?.Value;
-        return ArchivePush().Match(command ?? "") is { Success: true } match
-            ? [.. match.Groups["kept"].Captures.SelectMany(part => ShellArguments.Split(part.Value))]
-            : null;
-    }
+    private string[]? FindPgBackRest() =>
+        !IsSuspended && BackupSchema.PgBackRest.Read(_settings) is { } configured
+            ? configured
+            : PgBackRestCommand.FromArchiveCommand(_context);
 
     private Task<string> QueryAsync(string[] arguments, CancellationToken cancellationToken) =>
         ReadAsync(["--output=json", .. arguments], cancellationToken);
 
     private async Task<string> RunAsync(string[] arguments, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var command = new Command(arguments[0], arguments[1..])
-        {
-            Environment = new Dictionary<string, string> { [MarkerVariable] = _context.DataDirectory },
-            MaxOutputLength = 64 << 20,
-            GetWait = () => CommandWait.OtherHost,
-        };
+        var command = PgBackRestCommand.Create(arguments, _context.DataDirectory);
         var result = await _context.Runner.RunAsync(command, timeout, cancellationToken);
         if (result.Succeeded)
         {
@@ -598,11 +544,4 @@ public sealed partial class BackupTool : IBackups
     /// <summary>Matches an option's value for the default repository. Newer versions list every repository.</summary>
     [GeneratedRegex(@"\ncurrent:( |\s+repo1: *)(?<value>\S+)", RegexOptions.ExplicitCapture)]
     private static partial Regex FirstRepositoryValue();
-
-    /// <summary>Keeps the options that are valid for every command of pgBackRest.</summary>
-    [GeneratedRegex(
-        @"\A\s*(?<kept>(/\S*/)?pgbackrest)(\s+((?<kept>--(stanza|config|repo)[\w-]*(=|\s+)\S+)|\S+))+\s*\z",
-        RegexOptions.ExplicitCapture
-    )]
-    private static partial Regex ArchivePush();
 }

@@ -1,3 +1,5 @@
+using HaAgent.Model.Server;
+using Npgsql;
 using System.Security.Cryptography;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
@@ -67,7 +69,7 @@ internal sealed class DataExchange(ServerContext context, long generation)
     public string Old => Path.Join(Root, "old");
 
     /// <summary>
-    /// The <see cref="CatalogArchive"/>, relative to the data directory, from which replicas can read it.
+    /// The archive of the new catalog, relative to the data directory, from which replicas can read it.
     /// </summary>
     public string ArchiveName => $"pgsql_tmp.haagent-{generation}.tar";
 
@@ -91,6 +93,25 @@ internal sealed class DataExchange(ServerContext context, long generation)
 
     /// <summary>Lists the work directories for the WAL and the tablespaces.</summary>
     private string DirectoryList => Path.Join(Root, "directories");
+
+    /// <summary>Returns whether a server on the data directory accepts a new connection.</summary>
+    public static async Task<bool> IsServerRunningAsync(ServerContext context)
+    {
+        if (context.Postmaster.Process is not ServerProcess.Running)
+        {
+            return false;
+        }
+
+        try
+        {
+            await using var session = await context.ConnectAsync(TimeSpan.FromSeconds(30), CancellationToken.None);
+            return true;
+        }
+        catch (Exception e) when (e is NpgsqlException or TimeoutException)
+        {
+            return false;
+        }
+    }
 
     public static IEnumerable<long> FindGenerations(string dataDirectory) =>
         from path in ListEntries(GetWorkParent(dataDirectory))

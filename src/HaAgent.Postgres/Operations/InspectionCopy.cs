@@ -1,3 +1,4 @@
+using HaAgent.Postgres.Archiving;
 using HaAgent.Model.Operations;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.FileSystem;
@@ -106,7 +107,7 @@ internal sealed class InspectionCopy(ServerContext context, PrivateServer origin
         DiskSpace.Require(UnixFileSystem.GetTreeSize(source), SpaceRemedy, source);
         var command = new Command(SystemPrograms.Find("cp") ?? "cp", ["-RT", "--reflink=auto", source, source + Suffix])
         {
-            Environment = new Dictionary<string, string> { [BackupTool.MarkerVariable] = context.DataDirectory },
+            Environment = new Dictionary<string, string> { [PgBackRestCommand.MarkerVariable] = context.DataDirectory },
         };
         var result = await context.Runner.RunAsync(command, ProcessRunner.UntilStalled, cancellationToken);
         StepFailedException.Require(result.Succeeded, result.ErrorSummary);

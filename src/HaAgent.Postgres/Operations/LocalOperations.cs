@@ -46,7 +46,7 @@ public sealed class LocalOperations
         var inUse = records.Last is { IsUnfinished: true } last ? last.Generation : 0;
         foreach (var generation in DataExchange.FindGenerations(_context.DataDirectory).Except([inUse]))
         {
-            var isRunning = await LocalStepTools.IsServerRunningAsync(_context);
+            var isRunning = await DataExchange.IsServerRunningAsync(_context);
             isClean &= await new DataExchange(_context, generation).CleanUpAsync(records.State, isRunning);
         }
 

@@ -28,24 +28,11 @@ internal sealed class LocalStepTools(ServerContext context, JsonObject settings,
 
     public IUpgradeData Upgrade => new MajorUpgrade(context, _tool, _programs, operation);
 
-    /// <summary>Returns whether a server on the data directory accepts a new connection.</summary>
-    public static async Task<bool> IsServerRunningAsync(ServerContext context)
-    {
-        if (context.Postmaster.Process is not ServerProcess.Running)
-        {
-            return false;
-        }
+    public Task CheckRestoreTestAsync(CancellationToken cancellationToken) =>
+        new TrialRestore(context, _tool, settings).CheckAsync(cancellationToken);
 
-        try
-        {
-            await using var session = await context.ConnectAsync(Timeout, CancellationToken.None);
-            return true;
-        }
-        catch (Exception e) when (e is NpgsqlException or TimeoutException)
-        {
-            return false;
-        }
-    }
+    public Task<StepOutcome> TestRestoreAsync(string restorePoint, CancellationToken cancellationToken) =>
+        new TrialRestore(context, _tool, settings).RunAsync(restorePoint, cancellationToken);
 
     public async Task CheckCommitAsync(CancellationToken cancellationToken)
     {
@@ -80,7 +67,7 @@ internal sealed class LocalStepTools(ServerContext context, JsonObject settings,
             .ToList();
         foreach (var exchange in kept)
         {
-            await exchange.DeleteOldAsync(await IsServerRunningAsync(context));
+            await exchange.DeleteOldAsync(await DataExchange.IsServerRunningAsync(context));
         }
 
         return kept.Count > 0;

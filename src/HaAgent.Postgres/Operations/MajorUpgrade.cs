@@ -75,7 +75,7 @@ internal sealed class MajorUpgrade(
     {
         if (!_exchange.KeepsOld)
         {
-            await _exchange.DeleteOldAsync(await LocalStepTools.IsServerRunningAsync(context));
+            await _exchange.DeleteOldAsync(await DataExchange.IsServerRunningAsync(context));
         }
     }
 

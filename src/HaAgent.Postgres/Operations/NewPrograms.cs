@@ -1,3 +1,4 @@
+using HaAgent.Postgres.Archiving;
 using System.Text.RegularExpressions;
 using HaAgent.Model.Operations;
 using HaAgent.Postgres.FileSystem;
@@ -95,7 +96,7 @@ internal sealed partial class NewPrograms(ServerContext context, int major)
             IsWithheld = name => CleanEnvironment.IsWithheld(name) || name.StartsWith("PG", StringComparison.Ordinal),
             Environment = new Dictionary<string, string>(login ?? [])
             {
-                [BackupTool.MarkerVariable] = context.DataDirectory,
+                [PgBackRestCommand.MarkerVariable] = context.DataDirectory,
                 ["PGPASSFILE"] = Path.Join(work, "pgpass"),
                 ["PGOPTIONS"] =
                     "-c statement_timeout=0 -c lock_timeout=0 -c default_transaction_read_only=off -c role=none",

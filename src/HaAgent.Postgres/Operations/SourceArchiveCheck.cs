@@ -1,3 +1,6 @@
+using HaAgent.Postgres.Archiving;
+using HaAgent.Model.Formats;
+using System.Text.Json;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Parameters;
 using HaAgent.Postgres.Runtime;
@@ -18,11 +21,27 @@ internal sealed class SourceArchiveCheck(ServerContext context)
             return true;
         }
 
-        // Without the settings of haagent.backup, the tool uses the repository that archive_command writes to.
-        var tool = new BackupTool(context, settings: []);
-        return tool.UsesPgBackRest
-            ? await tool.MayHaveWalAsync(PgControlFile.Read(context.DataDirectory).SystemIdentifier, cancellationToken)
+        return PgBackRestCommand.FromArchiveCommand(context) is { } pgBackRest
+            ? await MayHaveWalAsync(pgBackRest, cancellationToken)
             : MayEqualSourceValue("archive_command") || MayEqualSourceValue("archive_library");
+    }
+
+    /// <summary>Returns false only if pgBackRest shows that its stanza has no WAL of this database system.</summary>
+    private async Task<bool> MayHaveWalAsync(string[] pgBackRest, CancellationToken cancellationToken)
+    {
+        var systemId = PgControlFile.Read(context.DataDirectory).SystemIdentifier;
+        string[] arguments = [.. pgBackRest, "--log-level-console=off", "--output=json", "info"];
+        var command = PgBackRestCommand.Create(arguments, context.DataDirectory);
+        var result = await context.Runner.RunAsync(command, PgBackRestCommand.ListTimeout, cancellationToken);
+        var stanzas = JsonInput.Parse(result.Output).GetItems();
+        return !result.Succeeded || stanzas.Any(stanza => IsUnreadable(stanza) || HasWal(stanza));
+
+        static bool IsUnreadable(JsonElement stanza) =>
+            stanza.GetInteger("status", "code") == PgBackRestCommand.UnreadableRepositoryStatus;
+
+        bool HasWal(JsonElement stanza) =>
+            stanza.GetItems("db").Any(database => $"{database.GetField("system-id")}" == systemId)
+            && stanza.GetItems("archive").Any(archive => archive.GetText("max") is not null);
     }
 
     private bool MayEqualSourceValue(string parameter)

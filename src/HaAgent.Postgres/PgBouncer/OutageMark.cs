@@ -17,7 +17,7 @@ public sealed class OutageMark(string scope)
     private readonly string _prefix = $"haagent_paused_{Hash(scope)}_";
 
     /// <summary>Returns the mark for a pause of the running databases that point to a server.</summary>
-    public string Create(PoolerAddress server, IEnumerable<PooledDatabase> databases)
+    public string Create(SqlAddress server, IEnumerable<PooledDatabase> databases)
     {
         var excluded = databases.Where(database => database.Server == server && database.IsPaused);
         return _prefix + string.Join('_', excluded.Select(database => database.Name).Prepend($"{server}").Select(Hash));

@@ -11,7 +11,7 @@ namespace HaAgent.Postgres.PgBouncer;
 /// <summary>A row of <c>SHOW DATABASES</c>.</summary>
 /// <param name="Server">The address to which the pooler connects.</param>
 /// <param name="Connections">The number of open server connections.</param>
-public sealed record PooledDatabase(string Name, PoolerAddress Server, int Connections, bool IsPaused)
+public sealed record PooledDatabase(string Name, SqlAddress Server, int Connections, bool IsPaused)
 {
     /// <summary>The effective <c>min_pool_size</c>.</summary>
     public int MinPoolSize { get; init; }
@@ -49,7 +49,7 @@ public sealed record ServerUse(string Database, bool IsSessionPool, string Ident
 /// Every method throws <see cref="PgBouncerException"/> if the pooler rejects a command or does not respond within two
 /// seconds. The class is not thread-safe. See "Admin console" in pgbouncer(1).
 /// </remarks>
-public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user, TimeProvider clock) : IAsyncDisposable
+public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, TimeProvider clock) : IAsyncDisposable
 {
     private const string AdminDatabase = "pgbouncer";
     private const string ClientLimit = "max_client_conn";
@@ -77,7 +77,7 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
     private Task? _input;
     private Instant _reconnectAt;
 
-    public PoolerAddress Address => address;
+    public SqlAddress Address => address;
 
     /// <summary>Returns the databases, except the admin console itself.</summary>
     public async Task<IReadOnlyList<PooledDatabase>> GetDatabasesAsync(CancellationToken cancellationToken) =>
@@ -89,7 +89,7 @@ public sealed class PgBouncerConsole(PoolerAddress address, UserCredentials user
             let limit = ToInteger(row("max_connections"))
             select new PooledDatabase(
                 row("name"),
-                new PoolerAddress(row("host"), ToInteger(row("port"))),
+                new SqlAddress(row("host"), ToInteger(row("port"))),
                 ToInteger(row("current_connections")),
                 row("paused") == "1"
             )

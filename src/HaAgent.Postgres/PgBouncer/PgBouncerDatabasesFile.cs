@@ -17,7 +17,7 @@ public sealed partial class PgBouncerDatabasesFile(string path, IReadOnlyList<st
     /// <summary>Points the entries to a server, and replaces the file atomically if that changes it.</summary>
     /// <returns>The names of the entries, and whether the file has changed.</returns>
     /// <exception cref="PgBouncerException">The file cannot be read or replaced, or has no such entry.</exception>
-    public (IReadOnlyList<string> Entries, bool HasChanged) PointTo(PoolerAddress server)
+    public (IReadOnlyList<string> Entries, bool HasChanged) PointTo(SqlAddress server)
     {
         var (target, content) = Read();
         var (rewritten, entries) = Rewrite(content, server);
@@ -44,7 +44,7 @@ public sealed partial class PgBouncerDatabasesFile(string path, IReadOnlyList<st
     public void Check()
     {
         var (target, content) = Read();
-        var (_, entries) = Rewrite(content, new PoolerAddress("localhost", 1));
+        var (_, entries) = Rewrite(content, new SqlAddress("localhost", 1));
         RequireEntries(entries);
         if (names?.Except(entries).FirstOrDefault() is { } missing)
         {
@@ -56,7 +56,7 @@ public sealed partial class PgBouncerDatabasesFile(string path, IReadOnlyList<st
 
     /// <summary>Returns the new content, and the names of the entries that point to the server in it.</summary>
     /// <param name="content">The file's bytes as Latin-1, which preserves text in any encoding.</param>
-    internal (string Content, IReadOnlyList<string> Entries) Rewrite(string content, PoolerAddress server)
+    internal (string Content, IReadOnlyList<string> Entries) Rewrite(string content, SqlAddress server)
     {
         var lines = content.Split('\n');
         var entries = new List<string>();

@@ -17,7 +17,7 @@ public sealed record PgBouncerOptions
     public const string BuiltInUser = "pgbouncer";
 
     /// <summary>The pooler on this host; null if there is none.</summary>
-    public required PoolerAddress? Address { get; init; }
+    public required SqlAddress? Address { get; init; }
 
     /// <summary>The absolute path of the file to rewrite; null if the local pooler is only monitored.</summary>
     public required string? DatabasesFile { get; init; }
@@ -26,7 +26,7 @@ public sealed record PgBouncerOptions
     public required ImmutableArray<string>? Databases { get; init; }
 
     /// <summary>The poolers to pause; null if the setting is missing.</summary>
-    public required ImmutableArray<PoolerAddress>? Poolers { get; init; }
+    public required ImmutableArray<SqlAddress>? Poolers { get; init; }
 
     /// <summary>How long a pause waits for open transactions.</summary>
     public required TimeSpan PauseTimeout { get; init; }
@@ -40,7 +40,7 @@ public sealed record PgBouncerOptions
     public bool PausesPoolers => this is { Poolers.IsEmpty: false } or { Poolers: null, DatabasesFile: not null };
 
     /// <summary>Returns whether this is the local pooler, and the agent neither repoints nor pauses it.</summary>
-    public bool OnlyMonitors(PoolerAddress pooler) =>
+    public bool OnlyMonitors(SqlAddress pooler) =>
         pooler == Address && DatabasesFile is null && Poolers?.Contains(pooler) != true;
 
     /// <summary>
@@ -62,7 +62,7 @@ public sealed record PgBouncerOptions
         var options = new PgBouncerOptions
         {
             Address = PgBouncerSchema.Address.Read(root)
-                ?? (databasesFile is null ? null : PoolerAddress.Parse("127.0.0.1")),
+                ?? (databasesFile is null ? null : SqlAddress.Parse("127.0.0.1")),
             DatabasesFile = databasesFile,
             Databases = PgBouncerSchema.Databases.Read(root)?.ToImmutableArray(),
             Poolers = PgBouncerSchema.Poolers.Read(root)?.ToImmutableArray(),
@@ -74,7 +74,7 @@ public sealed record PgBouncerOptions
         // A member on another host would resume its own pooler instead, and leave this one paused.
         if (
             options.Poolers?.FirstOrDefault(pooler => pooler.IsLoopback) is { } loopback
-            && PoolerAddress.Parse(PostgresSchema.ConnectAddress.ReadOrDefault(root) ?? "") is { IsLoopback: false }
+            && SqlAddress.Parse(PostgresSchema.ConnectAddress.ReadOrDefault(root) ?? "") is { IsLoopback: false }
         )
         {
             throw PgBouncerSchema.Poolers.CreateError(
@@ -111,11 +111,11 @@ public static class PgBouncerSchema
 
     /// <summary>The <see href="docs/configure/pgbouncer.md">PgBouncer</see> on this host, or its Unix socket.</summary>
     /// <value>127.0.0.1:6432 with <c>databases_file</c> set</value>
-    public static readonly Setting<PoolerAddress?> Address = Section.Optional(
+    public static readonly Setting<SqlAddress?> Address = Section.Optional(
         "address",
         Scalar
             .Named("HOST:PORT, or the path of a Unix socket, such as /run/postgresql/.s.PGSQL.6432")
-            .Select(text => text.StartsWith('/') ? PoolerAddress.ParseSocket(text) : ParseNetworkAddress(text))
+            .Select(text => text.StartsWith('/') ? SqlAddress.ParseSocket(text) : ParseNetworkAddress(text))
     );
 
     /// <summary>The file whose entries are pointed to the leader.</summary>
@@ -130,7 +130,7 @@ public static class PgBouncerSchema
 
     /// <summary>The poolers that are paused for a switchover or a restart of the primary.</summary>
     /// <value>the members' hosts with <c>databases_file</c> set</value>
-    public static readonly Setting<PoolerAddress[]?> Poolers = Section.Optional(
+    public static readonly Setting<SqlAddress[]?> Poolers = Section.Optional(
         "poolers",
         ListOf(Scalar.Named("a HOST:PORT that every agent can reach").Select(ParseNetworkAddress))
     );
@@ -171,6 +171,6 @@ public static class PgBouncerSchema
     ];
 
     // A number alone was meant as a port, but would be resolved as an IPv4 address.
-    private static PoolerAddress? ParseNetworkAddress(string text) =>
-        text.All(char.IsAsciiDigit) ? null : PoolerAddress.Parse(text);
+    private static SqlAddress? ParseNetworkAddress(string text) =>
+        text.All(char.IsAsciiDigit) ? null : SqlAddress.Parse(text);
 }

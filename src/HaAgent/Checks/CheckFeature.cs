@@ -1,3 +1,4 @@
+using HaAgent.Postgres.Doctor;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
 using HaAgent.Features;
@@ -68,7 +69,7 @@ internal sealed class CheckFeature : IAgentFeature
 
     private static NodeCheck[] CreateHostChecks(FeatureContext agent, HttpPeerClient peers, LeaseGuard guard)
     {
-        var (postgres, clock) = (agent.Postgres.Doctor, agent.Clock);
+        var (postgres, clock) = (new PostgresDoctor(agent.Postgres.Context), agent.Clock);
         return
         [
             new("the agent's state", Question.Security, CheckSchedule.Continuous, context =>

@@ -180,7 +180,7 @@ internal sealed class CheckRunner(IEnumerable<NodeCheck> checks, FeatureContext 
             return own;
         }
 
-        var members = context.KnownMembers.Where(member => PoolerAddress.FromConnUrl(member.ConnUrl)?.Host == host);
+        var members = context.KnownMembers.Where(member => SqlAddress.FromConnUrl(member.ConnUrl)?.Host == host);
         var owner = members.ToList() is [var only] ? only.Name.Value : null;
         return own.Member is null
             ? own with

@@ -57,7 +57,7 @@ internal sealed class ClientAddressChecks(FeatureContext agent)
             .Where(finding => finding.Kind != FindingCatalog.ClientAddressDown);
 
         // The probe runs at the same time, because both timeouts together would exceed that of a check.
-        async Task<Finding?> LogInAsync(PoolerAddress address)
+        async Task<Finding?> LogInAsync(SqlAddress address)
         {
             var probe = ProbeAsync(address);
             var logins = addresses.Length == 1 ? MinLogins : 1;
@@ -90,7 +90,7 @@ internal sealed class ClientAddressChecks(FeatureContext agent)
         return (await Task.WhenAll(addresses.Select(CheckCertificateAsync))).SelectMany(findings => findings);
     }
 
-    private async Task<IEnumerable<Finding>> CheckCertificateAsync(PoolerAddress address)
+    private async Task<IEnumerable<Finding>> CheckCertificateAsync(SqlAddress address)
     {
         var (name, now) = ($"at the applications' address {address}", agent.Clock.GetUtcNow());
         var expiry = await ServerCertificateProbe.GetExpiryAsync(new($"postgres://{address}"), tls: null, agent.Clock);
@@ -99,11 +99,11 @@ internal sealed class ClientAddressChecks(FeatureContext agent)
             .Select(finding => finding with { Question = expiry <= now ? Question.Writes : Question.Security });
     }
 
-    private PoolerAddress[] GetAddresses(CheckContext check) =>
+    private SqlAddress[] GetAddresses(CheckContext check) =>
         ClientAddressSchema.Addresses.Read(check.Options.Local.Root)
-        ?? (PoolerAddress.FromConnUrl(agent.Identity.ProxyUrl) is { } proxy ? [proxy] : []);
+        ?? (SqlAddress.FromConnUrl(agent.Identity.ProxyUrl) is { } proxy ? [proxy] : []);
 
-    private async Task<Finding?> ProbeAsync(PoolerAddress address) =>
+    private async Task<Finding?> ProbeAsync(SqlAddress address) =>
         await ClientProbe.FindErrorAsync(address, agent.Clock) is { } error
             ? FindingCatalog.ClientAddressDown.Critical(
                 $"the applications' address {address} does not lead to PostgreSQL",
@@ -127,9 +127,9 @@ internal static class ClientAddressSchema
     /// <see href="docs/reference/findings.md#client_address_down">checks them</see>.
     /// </summary>
     /// <value><c>postgresql.proxy_address</c></value>
-    public static readonly Setting<PoolerAddress[]?> Addresses = Section.Optional(
+    public static readonly Setting<SqlAddress[]?> Addresses = Section.Optional(
         "client_addresses",
-        ListOf(Scalar.Named("HOST:PORT").Select(text => PoolerAddress.Parse(text, defaultPort: 0)))
+        ListOf(Scalar.Named("HOST:PORT").Select(text => SqlAddress.Parse(text, defaultPort: 0)))
     );
 
     /// <summary>

@@ -41,7 +41,7 @@ internal sealed class ConnectionChecks(CheckContext context, HttpPeerClient peer
         var expected = new ClusterSurvey(status.Scope, cluster, status.Settings, []).FindMissingMembers();
         return from member in context.KnownMembers
             where cluster.FindMember(member.Name) is null
-            let host = PoolerAddress.FromConnUrl(member.ConnUrl)?.Host
+            let host = SqlAddress.FromConnUrl(member.ConnUrl)?.Host
             where
                 expected.Intersect([member.Name.Value, member.Name.ToSlotName()]).Any()
                 || context.Faults.Any(fault => fault.Host is not null && fault.Host == host)

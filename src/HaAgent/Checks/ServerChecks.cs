@@ -12,8 +12,8 @@ namespace HaAgent.Checks;
 /// <summary>The checks of the local server and of its log.</summary>
 internal sealed class ServerChecks(LocalPostgresServer postgres)
 {
-    private readonly LogChecks _log = postgres.Doctor.Log;
-    private readonly ServerChecker _checker = postgres.Doctor.Checker;
+    private readonly LogChecks _log = new PostgresDoctor(postgres.Context).Log;
+    private readonly ServerChecker _checker = new PostgresDoctor(postgres.Context).Checker;
 
     public NodeCheck[] All =>
         [
@@ -73,7 +73,7 @@ internal sealed class ServerChecks(LocalPostgresServer postgres)
 
     /// <remarks>On a replica, only a failed login is reported.</remarks>
     private async Task<IEnumerable<Finding>> LogInAsync(CheckContext context) =>
-        await postgres.Doctor.Logins.CheckLocalAsync() is { } finding && (context.IsLeader || finding.IsFault)
+        await new PostgresDoctor(postgres.Context).Logins.CheckLocalAsync() is { } finding && (context.IsLeader || finding.IsFault)
             ? [finding.ForRole(context.IsLeader)]
             : [];
 

@@ -1,3 +1,4 @@
+using HaAgent.Postgres.Doctor;
 using HaAgent.Checks;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Diagnostics.Explanations;
@@ -18,7 +19,7 @@ internal sealed class NodeDoctor(FeatureContext agent, CheckRunner checks, PgBou
     public async Task<DiagnosisReply> DiagnoseAsync(NodeStatus status)
     {
         var (startedAt, findings) = (agent.Clock.GetUtcNow(), checks.RunAllAsync());
-        var (parameters, _) = await _parameters.RunAsync(agent.Postgres.Doctor.ReadParametersAsync);
+        var (parameters, _) = await _parameters.RunAsync(new PostgresDoctor(agent.Postgres.Context).ReadParametersAsync);
         return new(startedAt, startedAt, status.Cluster?.LeaderName.Value, await findings, parameters);
     }
 
@@ -30,7 +31,7 @@ internal sealed class NodeDoctor(FeatureContext agent, CheckRunner checks, PgBou
 
     public async Task<SwitchoverBlockers> FindBlockersAsync(NodeStatus status)
     {
-        var postgres = agent.Postgres.Doctor;
+        var postgres = new PostgresDoctor(agent.Postgres.Context);
         var standbys = Task.Run(postgres.FindStandbysAsync);
         if (status.LastCluster?.LeaderName != status.Name)
         {
@@ -53,7 +54,7 @@ internal sealed class NodeDoctor(FeatureContext agent, CheckRunner checks, PgBou
 
     private SupportFile[] ReadSupportFiles()
     {
-        var postgres = agent.Postgres.Doctor.Files;
+        var postgres = new PostgresDoctor(agent.Postgres.Context).Files;
         var local = checks.Options.Local;
 
         // The settings come first, so that the redactor knows their secrets when it reads the logs. The logs may also

@@ -29,7 +29,7 @@ internal sealed class BackupCheck(FeatureContext agent)
 
     public async Task<IEnumerable<Finding>> RunAsync(CheckContext check)
     {
-        var tool = agent.Postgres.GetBackupTool(check.Options.Local.Root);
+        var tool = new BackupTool(agent.Postgres.Context, check.Options.Local.Root);
         if (!check.IsLeader || !tool.CanList)
         {
             _latest = null;

@@ -57,9 +57,9 @@ internal sealed partial class OperationService : BackgroundService, IOperationHo
     /// <summary>The local configuration as of the last reload.</summary>
     private AgentOptions Options => _checks.Options;
 
-    public BackupTool Backups => _agent.Postgres.GetBackupTool(Options.Local.Root);
+    public BackupTool Backups => new BackupTool(_agent.Postgres.Context, Options.Local.Root);
 
-    public LocalOperations Local => _agent.Postgres.GetOperations(Options.Local.Root);
+    public LocalOperations Local => new LocalOperations(_agent.Postgres.Context, Options.Local.Root);
 
     public bool TrustsDcs => CommandPolicy.Read(Options.Local.Root).AllowsFromDcs;
 
@@ -144,7 +144,7 @@ internal sealed partial class OperationService : BackgroundService, IOperationHo
                 return await CleanUpCutoversAsync(records);
             }
 
-            await Backups.RestoreTest.CleanUpAsync();
+            await new TrialRestore(_agent.Postgres.Context, Backups, Options.Local.Root).CleanUpAsync();
             return true;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or StepFailedException)

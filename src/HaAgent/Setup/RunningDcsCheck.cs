@@ -23,7 +23,7 @@ internal static class RunningDcsCheck
         var result = await backend.CheckServersAsync(clock, cancellationToken);
         validation.Report(result.Errors);
         validation.Warn(result.Warnings);
-        var address = PoolerAddress.Parse(validation.FindString("postgresql.connect_address") ?? "");
+        var address = SqlAddress.Parse(validation.FindString("postgresql.connect_address") ?? "");
         if (result.IsLocalOnly && address is { IsLoopback: false })
         {
             validation.Warn(

@@ -1,3 +1,4 @@
+using HaAgent.Model.Operations;
 using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
@@ -6,7 +7,6 @@ using HaAgent.Linux;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
-using HaAgent.Operations;
 using HaAgent.Platform;
 using HaAgent.Postgres.Processes;
 using HaAgent.Runtime.Status;
@@ -21,7 +21,8 @@ namespace HaAgent.Upgrade;
 /// The process keeps its PID, so the service manager need not restart it. See docs/adr/0043-packages-and-upgrades.md.
 /// </remarks>
 /// <param name="configuration">The local configuration with which this agent was started.</param>
-internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger logger)
+/// <param name="findOperationObstacle">Returns the operation that must end first, or null.</param>
+internal sealed class InPlaceRestart(LocalConfiguration configuration, Func<OperationRecords, NodeName, string?> findOperationObstacle, ILogger logger)
 {
     /// <summary>
     /// The first argument that makes <c>haagent</c> only check whether it could start with the other arguments. An old
@@ -67,7 +68,7 @@ internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger l
         var obstacle = hasUnfinishedCallbacks
             ? "a callback is running"
             : AgentRestartCheck.FindObstacle(status)
-                ?? OperationRunner.FindRestartObstacle(status.Cluster!.Operations, status.Name);
+                ?? findOperationObstacle(status.Cluster!.Operations, status.Name);
         if (obstacle is not null)
         {
             Postpone(obstacle);
@@ -76,7 +77,7 @@ internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger l
 
         if (_check is null)
         {
-            UpgradeLog.Restarting(logger, _executable);
+            SelfRestartLog.Restarting(logger, _executable);
             _check = Task.Run(() => FindProblemAsync(status.Cluster!));
             _check.ConfigureAwait(false).GetAwaiter().OnCompleted(() => Changed?.Invoke());
             return;
@@ -85,7 +86,7 @@ internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger l
         var check = _check;
         (_isRequested, _check, _loggedObstacle) = (false, null, null);
         var problem = check.Result ?? NetworkCapabilities.WithInheritance(Execute);
-        UpgradeLog.Refused(logger, ProductVersion.Current, problem);
+        SelfRestartLog.Refused(logger, ProductVersion.Current, problem);
     }
 
     private void Postpone(string obstacle)
@@ -95,7 +96,7 @@ internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger l
         if (obstacle != _loggedObstacle)
         {
             _loggedObstacle = obstacle;
-            UpgradeLog.Postponed(logger, obstacle);
+            SelfRestartLog.Postponed(logger, obstacle);
         }
     }
 

@@ -246,7 +246,7 @@ public sealed class ServerCheckerTests : IAsyncLifetime
 
     private async Task<List<Finding>> CheckAsync()
     {
-        var checker = _server.Server.Doctor.Checker;
+        var checker = new PostgresDoctor(_server.Server.Context).Checker;
         List<Finding> findings =
         [
             .. await checker.CheckSessionsAsync(_member, countErrors: () => 0),

@@ -127,7 +127,7 @@ public class DamagedRepositoryTests
 
         Assert.Equal(AnswerKind.AtRisk, (await sample.AskDoctorAsync()).Answer);
         var error = await Assert.ThrowsAsync<StepFailedException>(() =>
-            sample.Tool.CheckRestoreTestAsync(Cancellation)
+            sample.Trial.CheckAsync(Cancellation)
         );
         Assert.Contains("page checksum errors", error.Message, StringComparison.Ordinal);
         Assert.EndsWith(

@@ -25,7 +25,9 @@ internal sealed class SampleRepository(TestServer primary, TestServer empty) : I
 
     public string Root => Path.Join(primary.RootDirectory, "repository");
 
-    public BackupTool Tool => primary.Server.GetBackupTool([]);
+    public TrialRestore Trial => new(primary.Server.Context, Tool, []);
+
+    public BackupTool Tool => new BackupTool(primary.Server.Context, []);
 
     public string PgBackRest => GetCommand(primary.RootDirectory);
 
@@ -151,7 +153,7 @@ internal sealed class SampleRepository(TestServer primary, TestServer empty) : I
             State = OperationState.Running,
             Generation = 1,
         };
-        var restore = empty.Server.GetOperations([]).OpenTools(operation).Cutover;
+        var restore = new LocalOperations(empty.Server.Context, []).OpenTools(operation).Cutover;
         try
         {
             await restore.CheckAsync(cluster, TestServer.Cancellation);

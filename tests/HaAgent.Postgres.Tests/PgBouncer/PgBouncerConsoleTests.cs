@@ -27,7 +27,7 @@ public sealed class PgBouncerConsoleTests : IDisposable
     public async Task PausesAndResumes_WithTheRightPasswordOnly(string method, bool useSocket)
     {
         await using var pooler = await StartAsync($"auth_type = {method}");
-        var address = (useSocket ? PoolerAddress.ParseSocket(pooler.SocketPath) : PoolerAddress.Parse(pooler.Address))!;
+        var address = (useSocket ? SqlAddress.ParseSocket(pooler.SocketPath) : SqlAddress.Parse(pooler.Address))!;
         await using var console = Connect(address, []);
         await using var intruder = Connect(address, new() { ["password"] = "wrong" });
 
@@ -60,7 +60,7 @@ public sealed class PgBouncerConsoleTests : IDisposable
             client_tls_key_file = {certificates.ServerKey}
             """
         );
-        await using var console = Connect(PoolerAddress.Parse(pooler.Address)!, new() { ["sslmode"] = sslMode });
+        await using var console = Connect(SqlAddress.Parse(pooler.Address)!, new() { ["sslmode"] = sslMode });
 
         // Both a command and a reconnection can follow a wait that has not ended.
         foreach (var reconnects in (bool[])[false, false, true])
@@ -88,7 +88,7 @@ public sealed class PgBouncerConsoleTests : IDisposable
             client_tls_key_file = {certificates.ServerKey}
             """
         );
-        var address = PoolerAddress.Parse(pooler.Address)!;
+        var address = SqlAddress.Parse(pooler.Address)!;
         await using var trusting = Connect(address, VerifyWith(certificates));
         await using var distrusting = Connect(address, VerifyWith(others));
 
@@ -104,7 +104,7 @@ public sealed class PgBouncerConsoleTests : IDisposable
     public async Task LeavesThePauseOfTheWholePooler()
     {
         await using var pooler = await StartAsync();
-        await using var console = Connect(PoolerAddress.Parse(pooler.Address)!, []);
+        await using var console = Connect(SqlAddress.Parse(pooler.Address)!, []);
         await pooler.RunAsync("PAUSE");
 
         await console.BeginPauseAsync([Database], Token);
@@ -120,7 +120,7 @@ public sealed class PgBouncerConsoleTests : IDisposable
     public async Task DisconnectsClientThatIsLoggingIn()
     {
         await using var pooler = await StartAsync();
-        await using var console = Connect(PoolerAddress.Parse(pooler.Address)!, []);
+        await using var console = Connect(SqlAddress.Parse(pooler.Address)!, []);
         var settings = await console.GetSettingsAsync(Token);
         var (isAsked, password) = (new TaskCompletionSource(), new TaskCompletionSource<string>());
         await using var source = new NpgsqlDataSourceBuilder(GetConnectionString(pooler))
@@ -174,7 +174,7 @@ public sealed class PgBouncerConsoleTests : IDisposable
     public async Task RestoresOnlyItsOwnTemporarySettings(string name, string value, string expected)
     {
         await using var pooler = await StartAsync();
-        await using var console = Connect(PoolerAddress.Parse(pooler.Address)!, []);
+        await using var console = Connect(SqlAddress.Parse(pooler.Address)!, []);
         await pooler.RunAsync($"SET {name} = '{value}'");
 
         await console.RestoreSettingsAsync(await console.GetSettingsAsync(Token), Token);
@@ -186,7 +186,7 @@ public sealed class PgBouncerConsoleTests : IDisposable
     public async Task TimesOutAndReconnects_WhenThePoolerHangs()
     {
         await using var pooler = await StartAsync();
-        await using var console = Connect(PoolerAddress.Parse(pooler.Address)!, []);
+        await using var console = Connect(SqlAddress.Parse(pooler.Address)!, []);
         await console.ReloadAsync([], Token);
 
         pooler.Process.Freeze();
@@ -203,7 +203,7 @@ public sealed class PgBouncerConsoleTests : IDisposable
     private Task<PgBouncerServer> StartAsync(string settings = "") =>
         PgBouncerServer.StartAsync(_directory.GetFilePath("p"), superuserPassword: "unused", settings);
 
-    private PgBouncerConsole Connect(PoolerAddress address, JsonObject login)
+    private PgBouncerConsole Connect(SqlAddress address, JsonObject login)
     {
         login["username"] = PgBouncerServer.AdminUser;
         login["password"] ??= PgBouncerServer.AdminPassword;

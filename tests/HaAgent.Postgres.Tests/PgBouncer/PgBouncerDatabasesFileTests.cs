@@ -7,7 +7,7 @@ namespace HaAgent.Postgres.Tests.PgBouncer;
 
 public class PgBouncerDatabasesFileTests
 {
-    private static readonly PoolerAddress Leader = new("10.0.0.2", 5433);
+    private static readonly SqlAddress Leader = new("10.0.0.2", 5433);
 
     [Theory]
     [InlineData("app = host=old port=1 dbname=app", "app = host=10.0.0.2 port=5433 dbname=app")]
@@ -76,7 +76,7 @@ public class PgBouncerDatabasesFileTests
     [Fact]
     public void AddressFromTheDcsAddsNoOptionOrLine() => Fuzz.Check(HostileInput.Text, host =>
         {
-            if (PoolerAddress.FromConnUrl($"postgres://h{host}:5432/postgres") is { } server)
+            if (SqlAddress.FromConnUrl($"postgres://h{host}:5432/postgres") is { } server)
             {
                 var (content, _) = new PgBouncerDatabasesFile("/unused", names: null).Rewrite("app = host=a", server);
                 Assert.Matches(@"\Aapp = host=[^\s'=]+ port=\d+\z", content);

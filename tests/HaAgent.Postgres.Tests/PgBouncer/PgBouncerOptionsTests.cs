@@ -33,7 +33,7 @@ public class PgBouncerOptionsTests
             """{"address": "/tmp/.s.PGSQL.7", "poolers": "a, [::1]:7, a:6432", "pause_timeout": "500ms"}"""
         );
 
-        Assert.Equal(new PoolerAddress("/tmp", 7), options.Address);
+        Assert.Equal(new SqlAddress("/tmp", 7), options.Address);
         Assert.Equal(["a:6432", "[::1]:7"], options.Poolers!.Value.Select(address => address.ToString()));
         Assert.Equal(TimeSpan.FromMilliseconds(500), options.PauseTimeout);
     }

@@ -55,8 +55,11 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
         _client.SendAsync(member, new(HttpMethod.Get, Path: null, timeout), CancellationToken.None);
 
     /// <summary>Requests a member's report with its last findings. Network errors are not thrown.</summary>
-    public Task<MemberReport> GetReportAsync(Member member, CancellationToken cancellationToken) =>
-        _client.GetReportAsync(member, runsChecks: false, cancellationToken);
+    public async Task<MemberReport> GetReportAsync(Member member, CancellationToken cancellationToken)
+    {
+        var reply = await _client.GetAsync(member, "why?cached", MemberReport.Timeout, cancellationToken).ConfigureAwait(false);
+        return MemberReport.FromReply(member.Name, reply.Status, reply.Text);
+    }
 
     /// <summary>
     /// Finds out which process listens at an address. A network error is returned as a result, not thrown.

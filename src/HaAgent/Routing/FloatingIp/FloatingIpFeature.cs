@@ -100,7 +100,7 @@ internal sealed class FloatingIpFeature : IAgentFeature
     /// <summary>Returns the ports of the poolers on this host, for which the addresses may be meant.</summary>
     private static IEnumerable<int> GetPoolerPorts(JsonObject root, FeatureOptions features)
     {
-        var published = PoolerAddress.Parse(PostgresSchema.ProxyAddress.ReadOrDefault(root) ?? "");
+        var published = SqlAddress.Parse(PostgresSchema.ProxyAddress.ReadOrDefault(root) ?? "");
         return new[] { features.Find<PgBouncerOptions>()?.Address?.Port, published?.Port }.OfType<int>();
     }
 

@@ -48,7 +48,7 @@ internal sealed class OutagePause(
 
     /// <summary>Watches the server, and pauses the databases that point to it once in each outage.</summary>
     public async Task PauseIfDownAsync(
-        PoolerAddress server,
+        SqlAddress server,
         IReadOnlyList<PooledDatabase> databases,
         CancellationToken cancellationToken
     )

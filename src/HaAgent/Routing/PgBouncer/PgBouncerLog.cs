@@ -12,14 +12,14 @@ internal static partial class PgBouncerLog
     public static partial void Problem(ILogger logger, string problem);
 
     [LoggerMessage(EventId = 7001, Level = LogLevel.Information, Message = "PgBouncer at {Pooler} works again")]
-    public static partial void Recovered(ILogger logger, PoolerAddress pooler);
+    public static partial void Recovered(ILogger logger, SqlAddress pooler);
 
     [LoggerMessage(
         EventId = 7002,
         Level = LogLevel.Information,
         Message = "PgBouncer at {Pooler} now points to the leader {Leader} at {Server}"
     )]
-    public static partial void Repointed(ILogger logger, PoolerAddress pooler, NodeName leader, PoolerAddress server);
+    public static partial void Repointed(ILogger logger, SqlAddress pooler, NodeName leader, SqlAddress server);
 
     [LoggerMessage(
         EventId = 7003,
@@ -40,14 +40,14 @@ internal static partial class PgBouncerLog
         Level = LogLevel.Warning,
         Message = "Paused PgBouncer at {Pooler}, because the server at {Server} is down or cut off"
     )]
-    public static partial void PausedForOutage(ILogger logger, PoolerAddress pooler, PoolerAddress server);
+    public static partial void PausedForOutage(ILogger logger, SqlAddress pooler, SqlAddress server);
 
     [LoggerMessage(
         EventId = 7006,
         Level = LogLevel.Information,
         Message = "Resumed PgBouncer at {Pooler}, which was paused because its server was down"
     )]
-    public static partial void ResumedAfterOutage(ILogger logger, PoolerAddress pooler);
+    public static partial void ResumedAfterOutage(ILogger logger, SqlAddress pooler);
 
     [LoggerMessage(EventId = 7010, Level = LogLevel.Information, Message = "Pausing PgBouncer at {Poolers}")]
     public static partial void Pausing(ILogger logger, string poolers);
@@ -107,5 +107,5 @@ internal static partial class PgBouncerLog
         Level = LogLevel.Information,
         Message = "This process will not resume PgBouncer at {Address}, which is not in haagent.pgbouncer.poolers"
     )]
-    public static partial void NotConfigured(ILogger logger, PoolerAddress address);
+    public static partial void NotConfigured(ILogger logger, SqlAddress address);
 }

@@ -15,7 +15,7 @@ internal sealed record PoolerReport(
 );
 
 /// <summary>Creates the findings about one pooler. Changes nothing.</summary>
-internal sealed class PoolerCheck(PoolerAddress address, PgBouncerOptions options)
+internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
 {
     public const string SessionRemedy =
         "it has pool_mode = session; use transaction pooling, or set haagent.pgbouncer.on_pause_timeout to terminate";
@@ -29,7 +29,7 @@ internal sealed class PoolerCheck(PoolerAddress address, PgBouncerOptions option
     /// <param name="leader">The leader's server. If it is null, only the login and the settings are checked.</param>
     public async Task<PoolerReport> RunAsync(
         PgBouncerConsole console,
-        PoolerAddress? leader,
+        SqlAddress? leader,
         CancellationToken cancellationToken
     )
     {
@@ -143,7 +143,7 @@ internal sealed class PoolerCheck(PoolerAddress address, PgBouncerOptions option
         }
     }
 
-    private Finding? CheckTarget(List<PooledDatabase> databases, PoolerAddress leader)
+    private Finding? CheckTarget(List<PooledDatabase> databases, SqlAddress leader)
     {
         // Unless the settings name it, an entry may lead to a replica or to the pooler's own host on purpose.
         var isAnyFollowing = databases.Exists(database => database.Server == leader);
@@ -188,7 +188,7 @@ internal sealed class PoolerCheck(PoolerAddress address, PgBouncerOptions option
         return findings.FirstOrDefault();
     }
 
-    private Finding ReportWait(PoolUsage pool, PoolerAddress server)
+    private Finding ReportWait(PoolUsage pool, SqlAddress server)
     {
         var waits = $"clients of {pool.Database}: {pool.WaitingClients}, waiting for up to {pool.MaxWaitSeconds} s";
         var severity = pool.MaxWaitSeconds >= CriticalWaitSeconds ? Severity.Critical : Severity.Warning;
@@ -234,7 +234,7 @@ internal sealed class PoolerCheck(PoolerAddress address, PgBouncerOptions option
             )
             .WithDetail(reason);
 
-    private bool PointsTo(PooledDatabase database, PoolerAddress leader)
+    private bool PointsTo(PooledDatabase database, SqlAddress leader)
     {
         var isOnHostOfLeader = address == options.Address || address.Host == leader.Host;
         var isViaLoopback = isOnHostOfLeader && database.Server.IsLoopback && !leader.IsLoopback;

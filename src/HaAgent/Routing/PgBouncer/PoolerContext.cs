@@ -7,7 +7,7 @@ using HaAgent.Runtime.Status;
 namespace HaAgent.Routing.PgBouncer;
 
 /// <summary>A leader to which the poolers can send clients.</summary>
-internal sealed record PoolerTarget(NodeName Name, PoolerAddress Server);
+internal sealed record PoolerTarget(NodeName Name, SqlAddress Server);
 
 /// <summary>What the classes that handle PgBouncer know about the cluster. Thread-safe.</summary>
 /// <param name="Statuses">The status of the local agent. It stays empty in a process that only follows.</param>
@@ -54,7 +54,7 @@ internal sealed record PoolerContext(IDcs Dcs, StatusCache Statuses, TimeProvide
     }
 
     /// <summary>Returns the address by which the leader knows the local pooler, so that their findings match.</summary>
-    public PoolerAddress GetListedAddress(PoolerAddress local, PgBouncerOptions options)
+    public SqlAddress GetListedAddress(SqlAddress local, PgBouncerOptions options)
     {
         var self = Statuses.Latest is { } status ? ToTarget(status.LastCluster?.FindMember(status.Name)) : null;
         var onOwnHost = local with { Host = self?.Server.Host ?? local.Host };
@@ -62,7 +62,7 @@ internal sealed record PoolerContext(IDcs Dcs, StatusCache Statuses, TimeProvide
         return isListed ? onOwnHost : local;
     }
 
-    public PgBouncerConsole CreateConsole(PoolerAddress address, PgBouncerOptions options) =>
+    public PgBouncerConsole CreateConsole(SqlAddress address, PgBouncerOptions options) =>
         new(address, options.User, Clock);
 
     /// <summary>Runs work on the thread pool. An exception is logged, so that it cannot affect the database.</summary>
@@ -84,5 +84,5 @@ internal sealed record PoolerContext(IDcs Dcs, StatusCache Statuses, TimeProvide
         });
 
     private static PoolerTarget? ToTarget(Member? member) =>
-        member is not null && PoolerAddress.FromConnUrl(member.ConnUrl) is { } server ? new(member.Name, server) : null;
+        member is not null && SqlAddress.FromConnUrl(member.ConnUrl) is { } server ? new(member.Name, server) : null;
 }

@@ -36,7 +36,7 @@ internal sealed class PoolerMonitor(PoolerContext context, PgBouncerService serv
             return [];
         }
 
-        var server = PoolerAddress.FromConnUrl(leader?.ConnUrl);
+        var server = SqlAddress.FromConnUrl(leader?.ConnUrl);
         var reports = await Task.WhenAll(
             _consoles.Select(console =>
                 new PoolerCheck(console.Address, options).RunAsync(console, server, CancellationToken.None)
@@ -131,7 +131,7 @@ internal sealed class PoolerMonitor(PoolerContext context, PgBouncerService serv
     private List<PgBouncerConsole> CreateConsoles(PgBouncerOptions options, ClusterState cluster)
     {
         // The local pooler is not added to a list that may have it under another name: it would count twice.
-        PoolerAddress[] local = options.Address is null ? [] : [options.Address];
+        SqlAddress[] local = options.Address is null ? [] : [options.Address];
         var addresses = options.PausesPoolers ? PoolerPauser.GetAddresses(options, cluster) : local;
         return [.. addresses.Select(address => context.CreateConsole(address, options))];
     }

@@ -98,17 +98,17 @@ internal sealed class PoolerPauser(
     }
 
     /// <summary>Returns the poolers that a switchover pauses.</summary>
-    public static IEnumerable<PoolerAddress> GetAddresses(PgBouncerOptions options, ClusterState cluster) =>
+    public static IEnumerable<SqlAddress> GetAddresses(PgBouncerOptions options, ClusterState cluster) =>
         options.Poolers
         ?? cluster
-            .Members.Select(member => PoolerAddress.FromConnUrl(member.ConnUrl))
-            .OfType<PoolerAddress>()
+            .Members.Select(member => SqlAddress.FromConnUrl(member.ConnUrl))
+            .OfType<SqlAddress>()
             // Address is not null: the settings require a local pooler if they list no poolers.
             .Select(server => server with { Port = options.Address!.Port })
             .Distinct();
 
-    private PoolerAddress? FindPrimary(ClusterState cluster) =>
-        PoolerAddress.FromConnUrl(cluster.FindMember(status.Name)?.ConnUrl);
+    private SqlAddress? FindPrimary(ClusterState cluster) =>
+        SqlAddress.FromConnUrl(cluster.FindMember(status.Name)?.ConnUrl);
 
     private string? HandleObstacle(Obstacle obstacle, bool isAgentExiting)
     {
@@ -124,7 +124,7 @@ internal sealed class PoolerPauser(
     /// <summary>Finds the databases that point to the primary, while no client is waiting yet.</summary>
     private async Task<Survey> SurveyAsync(
         PgBouncerConsole console,
-        PoolerAddress primary,
+        SqlAddress primary,
         CancellationToken cancellationToken
     )
     {
@@ -143,7 +143,7 @@ internal sealed class PoolerPauser(
         }
     }
 
-    private async Task<PauseProblem?> RehearseAsync(PoolerAddress address, PoolerAddress primary)
+    private async Task<PauseProblem?> RehearseAsync(SqlAddress address, SqlAddress primary)
     {
         await using var console = context.CreateConsole(address, options);
         var survey = await SurveyAsync(console, primary, CancellationToken.None);

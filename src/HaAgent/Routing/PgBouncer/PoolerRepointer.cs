@@ -13,7 +13,7 @@ namespace HaAgent.Routing.PgBouncer;
 internal sealed class PoolerRepointer(
     PoolerContext context,
     PgBouncerOptions options,
-    PoolerAddress address,
+    SqlAddress address,
     Action wake
 ) : IAsyncDisposable
 {
@@ -232,7 +232,7 @@ internal sealed class PoolerRepointer(
     }
 
     private async Task<bool> IsLocalAsync(PausedPooler pooler, CancellationToken cancellationToken) =>
-        PoolerAddress.Parse(pooler.Address) is { } listed
+        SqlAddress.Parse(pooler.Address) is { } listed
         && listed.Port == address.Port
         && (await HostAddresses.ResolveAsync(listed.Host, cancellationToken)).Any(HostAddresses.IsLocalAddress);
 

@@ -74,7 +74,7 @@ internal sealed class PoolerResumer(PoolerContext context, CancellationToken sto
 
     private async Task FinishAsync(Attempt attempt, PausedPooler pooler)
     {
-        if (PoolerAddress.Parse(pooler.Address) is not { } listed)
+        if (SqlAddress.Parse(pooler.Address) is not { } listed)
         {
             await _key.RemoveAsync(attempt.Pause, pooler, stopping);
             return;
@@ -120,7 +120,7 @@ internal sealed class PoolerResumer(PoolerContext context, CancellationToken sto
 
     /// <summary>Returns the address to log in to, or null if the local settings do not cover the pooler.</summary>
     /// <remarks>Any client that can write the key could otherwise obtain the password of the admin console.</remarks>
-    private async Task<PoolerAddress?> FindTrustedAddressAsync(Attempt attempt, PoolerAddress listed)
+    private async Task<SqlAddress?> FindTrustedAddressAsync(Attempt attempt, SqlAddress listed)
     {
         // A follower does not know whether the members list their poolers, so it must not rely on the member keys.
         var cluster = (context.IsFollower ? null : context.Cluster) ?? ClusterState.Empty;
@@ -234,7 +234,7 @@ internal sealed class PoolerResumer(PoolerContext context, CancellationToken sto
         await _key.RemoveAsync(attempt.Pause, pooler, stopping) is WriteOutcome.Written or WriteOutcome.Denied;
 
     /// <summary>Repeats the remaining steps until they succeed here or in another process.</summary>
-    private async Task RetryAsync(Attempt attempt, PausedPooler pooler, PoolerAddress address, bool isResumed)
+    private async Task RetryAsync(Attempt attempt, PausedPooler pooler, SqlAddress address, bool isResumed)
     {
         await using var console = context.CreateConsole(address, attempt.Options);
         do

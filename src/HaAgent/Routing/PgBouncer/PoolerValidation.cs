@@ -26,8 +26,8 @@ internal static class PoolerValidation
             errors.Add(e.Message);
         }
 
-        PoolerAddress?[] addresses = [options.Address, .. options.Poolers ?? []];
-        foreach (var address in addresses.OfType<PoolerAddress>().Distinct())
+        SqlAddress?[] addresses = [options.Address, .. options.Poolers ?? []];
+        foreach (var address in addresses.OfType<SqlAddress>().Distinct())
         {
             await using var console = new PgBouncerConsole(address, options.User, clock);
             var report = await new PoolerCheck(address, options).RunAsync(console, leader: null, cancellationToken);

@@ -24,13 +24,13 @@ internal sealed class ServerWatch : IAsyncDisposable
     private volatile bool _isDown;
 
     /// <param name="onChange">Called on the thread pool after <see cref="IsDown"/> has changed.</param>
-    public ServerWatch(PoolerAddress server, PoolerContext context, Action onChange)
+    public ServerWatch(SqlAddress server, PoolerContext context, Action onChange)
     {
         (Server, _context, _onChange) = (server, context, onChange);
         _watching = context.RunInBackground(WatchAsync);
     }
 
-    public PoolerAddress Server { get; }
+    public SqlAddress Server { get; }
 
     /// <summary>
     /// Whether a connection has broken, and the server has accepted none since. False for a server that is only slow,

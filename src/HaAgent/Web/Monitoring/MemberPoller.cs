@@ -59,7 +59,8 @@ internal sealed class MemberPoller(Member member, MemberClient client, TimeProvi
 
     private async Task PollAsync(Member current)
     {
-        var report = await client.GetReportAsync(current, CancellationToken.None);
+        var response = await client.GetAsync(current, "why", MemberReport.Timeout, CancellationToken.None);
+        var report = MemberReport.FromReply(current.Name, response.Status, response.Text);
         _latest = new(report, Instant.Now(clock));
         if (report is { Error: null, IsPatroni: false })
         {

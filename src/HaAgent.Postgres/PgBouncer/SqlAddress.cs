@@ -7,7 +7,7 @@ namespace HaAgent.Postgres.PgBouncer;
 
 /// <summary>The address of a pooler, or of the server to which a pooler connects.</summary>
 /// <param name="Host">A host name, an IP address without brackets, or the directory of a Unix socket.</param>
-public sealed record PoolerAddress(string Host, int Port)
+public sealed record SqlAddress(string Host, int Port)
 {
     private const int DefaultPoolerPort = 6432;
     private const int DefaultPostgresPort = 5432;
@@ -18,19 +18,19 @@ public sealed record PoolerAddress(string Host, int Port)
         || (IPAddress.TryParse(Host, out var address) && IPAddress.IsLoopback(address));
 
     /// <summary>Parses a pooler's <c>HOST</c> or <c>HOST:PORT</c>. Returns null if the text is invalid.</summary>
-    public static PoolerAddress? Parse(string text, int defaultPort = DefaultPoolerPort) =>
+    public static SqlAddress? Parse(string text, int defaultPort = DefaultPoolerPort) =>
         Create(ValueParsers.ParseHostAndPort(text, defaultPort));
 
     /// <summary>Returns the server address in a member's <c>conn_url</c>, or null if it has no valid one.</summary>
-    public static PoolerAddress? FromConnUrl(string? url) => Create(MemberUrl.GetAddress(url, DefaultPostgresPort));
+    public static SqlAddress? FromConnUrl(string? url) => Create(MemberUrl.GetAddress(url, DefaultPostgresPort));
 
     /// <summary>Parses a path such as <c>/tmp/.s.PGSQL.6432</c>. Returns null if it is not a socket's path.</summary>
-    internal static PoolerAddress? ParseSocket(string path) =>
+    internal static SqlAddress? ParseSocket(string path) =>
         Path.GetFileName(path).Split(SocketDirectories.FilePrefix) is ["", var suffix]
         && Digits.TryParse(suffix, out ushort port)
         && port > 0
         && PrintableText.IsPrintable(path)
-            ? new PoolerAddress(Path.GetDirectoryName(path)!, port)
+            ? new SqlAddress(Path.GetDirectoryName(path)!, port)
             : null;
 
     /// <summary>Returns <c>HOST:PORT</c>, or the path of the socket.</summary>
@@ -43,9 +43,9 @@ public sealed record PoolerAddress(string Host, int Port)
         };
 
     // The host may come from the DCS, and is written to PgBouncer's configuration without quotes.
-    private static PoolerAddress? Create((string Host, int Port)? address) =>
+    private static SqlAddress? Create((string Host, int Port)? address) =>
         address is ({ Length: > 0 and <= PrintableText.MaxNameLength } host, > 0 and var port)
         && host.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_' or ':' or '%')
-            ? new PoolerAddress(host, port)
+            ? new SqlAddress(host, port)
             : null;
 }

@@ -1,6 +1,6 @@
 namespace HaAgent.Upgrade;
 
-internal static partial class UpgradeLog
+internal static partial class SelfRestartLog
 {
     [LoggerMessage(
         EventId = 6860,

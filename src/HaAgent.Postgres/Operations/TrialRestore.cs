@@ -14,7 +14,7 @@ namespace HaAgent.Postgres.Operations;
 
 /// <summary>Restores the latest backup into a scratch directory, recovers it, and runs the check query.</summary>
 /// <remarks>A failure is a <see cref="StepFailedException"/>.</remarks>
-public sealed class RestoreTest
+public sealed class TrialRestore
 {
     private const string Remedy = "run haagentctl backup create, and repeat the test";
     private const string SpaceRemedy = "set haagent.backup.scratch_dir";
@@ -29,7 +29,7 @@ public sealed class RestoreTest
     private readonly string _prefix;
     private readonly string _root;
 
-    internal RestoreTest(ServerContext context, BackupTool tool, JsonObject settings)
+    internal TrialRestore(ServerContext context, BackupTool tool, JsonObject settings)
     {
         (_context, _tool, _settings) = (context, tool, settings);
         _parent = BackupSchema.ScratchDirectory.Read(settings) ?? Path.GetDirectoryName(context.DataDirectory)!;
