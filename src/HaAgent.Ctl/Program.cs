@@ -4,7 +4,7 @@ using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Interaction;
 using HaAgent.Ctl.Settings;
 using HaAgent.Ctl.Sql;
-using HaAgent.Net;
+using HaAgent.Platform.Network;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Ctl;

@@ -1,7 +1,7 @@
 using HaAgent.Guard.Deadlines;
 using HaAgent.Guard.Enforcement;
-using HaAgent.Guard.Linux;
 using HaAgent.Guard.Processes;
+using HaAgent.Platform.Linux;
 
 namespace HaAgent.Guard;
 

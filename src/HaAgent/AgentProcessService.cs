@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using HaAgent.Platform;
+using HaAgent.Hosting.AgentProcess;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Hosting.Systemd;
 

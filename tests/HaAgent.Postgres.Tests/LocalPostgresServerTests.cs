@@ -1,5 +1,5 @@
 using HaAgent.Model.Server;
-using HaAgent.Postgres.Tests.Support;
+using HaAgent.Shared.Servers;
 using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests;

@@ -3,12 +3,12 @@ using CsCheck;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
-using HaAgent.Postgres.Control;
-using HaAgent.Postgres.Libpq;
-using HaAgent.Postgres.Settings;
-using HaAgent.Postgres.Sql;
-using HaAgent.Postgres.Versions;
-using HaAgent.Postgres.Wal;
+using HaAgent.Postgres.Configuration.Settings;
+using HaAgent.Postgres.Configuration.Versions;
+using HaAgent.Postgres.Connections.Libpq;
+using HaAgent.Postgres.Connections.Sql;
+using HaAgent.Postgres.Server.Control;
+using HaAgent.Postgres.Wal.Files;
 
 namespace HaAgent.Postgres.Tests;
 

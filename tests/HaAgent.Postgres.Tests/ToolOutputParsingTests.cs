@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
-using HaAgent.Postgres.Archiving;
-using HaAgent.Postgres.Processes;
-using HaAgent.Postgres.Rewind;
-using HaAgent.Postgres.Wal;
+using HaAgent.Postgres.Replication.Rewind;
+using HaAgent.Postgres.Server.Processes;
+using HaAgent.Postgres.Wal.Archiving;
+using HaAgent.Postgres.Wal.Files;
 
 namespace HaAgent.Postgres.Tests;
 

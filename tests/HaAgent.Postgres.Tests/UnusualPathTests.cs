@@ -1,12 +1,12 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
-using HaAgent.Postgres.ConfigFiles;
-using HaAgent.Postgres.FileSystem;
-using HaAgent.Postgres.Parameters;
-using HaAgent.Postgres.Processes;
-using HaAgent.Postgres.Rewind;
-using HaAgent.Postgres.Settings;
+using HaAgent.Platform.FileSystem;
+using HaAgent.Postgres.Configuration.Files;
+using HaAgent.Postgres.Configuration.Parameters;
+using HaAgent.Postgres.Configuration.Settings;
+using HaAgent.Postgres.Replication.Rewind;
+using HaAgent.Postgres.Server.Processes;
 using HaAgent.Testing;
 using HaAgent.Testing.Processes;
 

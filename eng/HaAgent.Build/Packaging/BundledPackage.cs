@@ -71,7 +71,7 @@ internal sealed partial record BundledPackage(
     /// <summary>Reads the description from the embedded file itself, so that it follows an upgrade.</summary>
     private static BundledPackage ReadLitHtml()
     {
-        var directory = Path.Join(Paths.Root, "src/HaAgent/Web/Assets/vendor");
+        var directory = Path.Join(Paths.Root, "src/HaAgent.Features/Web/Assets/vendor");
         var match = LitHtmlMetadata().Match(File.ReadAllText(Path.Join(directory, "lit-html.js")));
         if (!match.Success)
         {

@@ -118,7 +118,7 @@ internal sealed class PackageContents(Release release, PackageFormat format, Pac
             .Replace("@LICENSE@", File.ReadAllText(Path.Join(Paths.Root, "LICENSE")))
             .Replace("@BUNDLED@", string.Concat(bundled));
         tree.AddText($"{directory}/copyright", copyright);
-        var litLicense = Path.Join(Paths.Root, "src/HaAgent/Web/Assets/vendor/lit-html-license.txt");
+        var litLicense = Path.Join(Paths.Root, "src/HaAgent.Features/Web/Assets/vendor/lit-html-license.txt");
         tree.AddText($"{directory}/lit-html-notices.txt", File.ReadAllText(litLicense));
         foreach (var runtime in build.Bundled.Where(package => package.IsRuntime))
         {

@@ -21,7 +21,19 @@ internal static class Suites
     public static TestSuite Ctl { get; } = new("HaAgent.Ctl.Tests");
 
     public static IReadOnlyList<TestSuite> UnitTests { get; } =
-    [Core, Ctl, new("HaAgent.Configuration.Tests"), new("HaAgent.Guard.Tests"), new("HaAgent.Tests")];
+    [
+        Core,
+        Ctl,
+        new("HaAgent.Model.Tests"),
+        new("HaAgent.Diagnostics.Tests"),
+        new("HaAgent.Runtime.Tests"),
+        new("HaAgent.Operations.Tests"),
+        new("HaAgent.Platform.Tests"),
+        new("HaAgent.Configuration.Tests"),
+        new("HaAgent.Guard.Tests"),
+        new("HaAgent.Hosting.Tests"),
+        new("HaAgent.Tests"),
+    ];
 
     /// <summary>The architecture tests, as <see cref="Lint.AnalyzeAsync"/> has compiled them.</summary>
     public static TestSuite Architecture { get; } =
@@ -36,7 +48,10 @@ internal static class Suites
     public static TestSuite Postgres { get; } =
         new("HaAgent.Postgres.Tests") { InMemory = true, DefaultTier = TestTier.Extended };
 
-    public static IReadOnlyList<TestSuite> IntegrationTests { get; } = [Dcs, Postgres];
+    public static TestSuite Features { get; } =
+        new("HaAgent.Features.Tests") { InMemory = true, DefaultTier = TestTier.Extended };
+
+    public static IReadOnlyList<TestSuite> IntegrationTests { get; } = [Dcs, Postgres, Features];
 
     /// <summary>
     /// The end-to-end tests with the managed executables, which saves several minutes of native compilation.

@@ -12,7 +12,8 @@ internal static class CoverageReport
     private const string Collector =
         "XPlat Code Coverage;SingleHit=true;IncludeTestAssembly=false;"
         + "Include=[HaAgent.Model]*,[HaAgent.Diagnostics]*,[HaAgent.Runtime]*,"
-        + "[HaAgent.Configuration]*,[HaAgent.Core]*,[HaAgent.Dcs]*,[HaAgent.Guard]*,[HaAgent.Linux]*,"
+        + "[HaAgent.Configuration]*,[HaAgent.Core]*,[HaAgent.Dcs]*,[HaAgent.Guard]*,[HaAgent.Platform]*,"
+        + "[HaAgent.Operations]*,[HaAgent.Hosting]*,[HaAgent.Features]*,"
         + "[HaAgent.Postgres]*,[haagent]*,[haagentctl]*;ExcludeByFile=**/obj/**";
 
     /// <summary>Runs the tests and writes the report, even if a test fails.</summary>

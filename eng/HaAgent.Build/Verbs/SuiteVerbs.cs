@@ -103,7 +103,10 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
     /// <param name="majors">The major versions. Empty selects all supported versions.</param>
     public async Task<int> PostgresAsync(IReadOnlyList<int> majors)
     {
-        await DotNet.BuildWithProgressAsync([Suites.Postgres.Directory, Suites.EndToEnd.Directory], cancellation);
+        await DotNet.BuildWithProgressAsync(
+            [Suites.Postgres.Directory, Suites.Features.Directory, Suites.EndToEnd.Directory],
+            cancellation
+        );
         await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
         foreach (var major in majors.Count > 0 ? majors : PostgresVersions.Supported)
         {
@@ -138,6 +141,7 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
             var postgres = await PostgresVersions.GetAsync(major, cancellation);
             var runner = new TestRunner(_summary, _newResults, cancellation);
             await runner.RunAsync(Suites.Postgres.WithPostgres(postgres));
+            await runner.RunAsync(Suites.Features.WithPostgres(postgres));
             await runner.RunAsync(Suites.PostgresCompatibility.WithPostgres(postgres));
         }
         catch (BuildException e)

@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
-using HaAgent.Linux;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
+using HaAgent.Platform.Linux;
 
 namespace HaAgent.Configuration.Generating;
 

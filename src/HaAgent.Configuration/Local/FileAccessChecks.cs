@@ -1,4 +1,4 @@
-using HaAgent.Linux;
+using HaAgent.Platform.Linux;
 
 namespace HaAgent.Configuration.Local;
 

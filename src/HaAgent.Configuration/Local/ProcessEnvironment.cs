@@ -1,6 +1,6 @@
 using System.Collections;
 using System.Collections.Frozen;
-using HaAgent.Linux;
+using HaAgent.Platform.Linux;
 
 namespace HaAgent.Configuration.Local;
 

@@ -1,7 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
 using HaAgent.Configuration.Options;
 using HaAgent.Model.Settings;
-using HaAgent.Net;
+using HaAgent.Platform.Network;
 
 namespace HaAgent.Configuration.Tls;
 

@@ -1,9 +1,9 @@
-using HaAgent.Client.Requests;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Http;
 
 namespace HaAgent.Ctl.Commands;
 

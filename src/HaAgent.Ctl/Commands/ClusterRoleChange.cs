@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using HaAgent.Client.Requests;
 using HaAgent.Configuration.Options;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Editing;
@@ -8,6 +7,7 @@ using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Http;
 
 namespace HaAgent.Ctl.Commands;
 

@@ -1,8 +1,8 @@
-using HaAgent.Client.Members;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
+using HaAgent.Diagnostics.Members;
 
 namespace HaAgent.Ctl.Commands;
 

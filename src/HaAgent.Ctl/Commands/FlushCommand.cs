@@ -1,9 +1,9 @@
-using HaAgent.Client.Requests;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Cluster.Records;
+using HaAgent.Platform.Http;
 
 namespace HaAgent.Ctl.Commands;
 

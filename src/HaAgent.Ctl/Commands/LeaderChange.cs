@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using HaAgent.Client.Requests;
 using HaAgent.Core.Rules.Slots;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
@@ -11,6 +10,7 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Http;
 
 namespace HaAgent.Ctl.Commands;
 

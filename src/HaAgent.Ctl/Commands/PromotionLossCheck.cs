@@ -1,8 +1,8 @@
-using HaAgent.Client.Requests;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Rest;
 using HaAgent.Model.Cluster;
+using HaAgent.Platform.Http;
 
 namespace HaAgent.Ctl.Commands;
 

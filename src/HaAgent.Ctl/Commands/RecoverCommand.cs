@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using HaAgent.Client.Members;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
@@ -7,6 +6,7 @@ using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Recovery;
 using HaAgent.Ctl.Sql;
 using HaAgent.Diagnostics.Explanations;
+using HaAgent.Diagnostics.Members;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Formats;

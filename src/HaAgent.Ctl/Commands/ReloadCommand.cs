@@ -1,8 +1,8 @@
-using HaAgent.Client.Requests;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Model.Cluster;
+using HaAgent.Platform.Http;
 
 namespace HaAgent.Ctl.Commands;
 

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using HaAgent.Client.Requests;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
@@ -8,6 +7,7 @@ using HaAgent.Ctl.Prompts;
 using HaAgent.Ctl.Rest;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
+using HaAgent.Platform.Http;
 
 namespace HaAgent.Ctl.Commands;
 

@@ -2,7 +2,7 @@ using HaAgent.Ctl.Errors;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
-using HaAgent.Net;
+using HaAgent.Platform.Network;
 
 namespace HaAgent.Ctl.DcsAccess;
 

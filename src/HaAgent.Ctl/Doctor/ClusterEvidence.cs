@@ -1,6 +1,6 @@
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
-using HaAgent.Model.Doctor;
+using HaAgent.Model.Diagnosis;
 using HaAgent.Model.Findings;
 
 namespace HaAgent.Ctl.Doctor;

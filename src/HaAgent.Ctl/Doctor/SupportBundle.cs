@@ -3,15 +3,15 @@ using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using HaAgent.Client.Requests;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Settings;
 using HaAgent.Model.Cluster;
-using HaAgent.Model.Doctor;
+using HaAgent.Model.Diagnosis;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
+using HaAgent.Platform.Http;
 
 namespace HaAgent.Ctl.Doctor;
 

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Interaction;
-using HaAgent.Linux;
+using HaAgent.Platform.Linux;
 
 namespace HaAgent.Ctl.Editing;
 

@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
-using HaAgent.Linux;
+using HaAgent.Platform.Linux;
 
 namespace HaAgent.Ctl.Editing;
 

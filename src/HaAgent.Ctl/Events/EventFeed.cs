@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
-using HaAgent.Client.Requests;
 using HaAgent.Ctl.Interaction;
 using HaAgent.Diagnostics.Events;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Events;
 using HaAgent.Model.Formats;
+using HaAgent.Platform.Http;
 
 namespace HaAgent.Ctl.Events;
 

@@ -1,5 +1,5 @@
-using HaAgent.Client.Members;
 using HaAgent.Configuration.Options;
+using HaAgent.Diagnostics.Members;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using HaAgent.Client.Members;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Diagnostics.Explanations;
+using HaAgent.Diagnostics.Members;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;

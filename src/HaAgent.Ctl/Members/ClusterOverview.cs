@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using HaAgent.Client.Members;
 using HaAgent.Ctl.Output;
+using HaAgent.Diagnostics.Members;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;

@@ -1,4 +1,4 @@
-using HaAgent.Client.Members;
+using HaAgent.Diagnostics.Members;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Members;

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
-using HaAgent.Client.Requests;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
@@ -13,6 +12,7 @@ using HaAgent.Model.Values;
 using HaAgent.Operations;
 using HaAgent.Operations.Plans;
 using HaAgent.Operations.Steps;
+using HaAgent.Platform.Http;
 
 namespace HaAgent.Ctl.Operations;
 

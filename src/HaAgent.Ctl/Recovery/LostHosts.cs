@@ -6,7 +6,7 @@ using HaAgent.Dcs;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
-using HaAgent.Net;
+using HaAgent.Platform.Network;
 
 namespace HaAgent.Ctl.Recovery;
 

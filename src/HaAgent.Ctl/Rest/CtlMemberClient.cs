@@ -1,12 +1,12 @@
 using System.Text.Json.Nodes;
-using HaAgent.Client.Requests;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Tls;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
-using HaAgent.Net;
+using HaAgent.Platform.Http;
+using HaAgent.Platform.Network;
 using Polly;
 using Polly.Retry;
 

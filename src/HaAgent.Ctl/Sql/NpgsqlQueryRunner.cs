@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using HaAgent.Ctl.Errors;
-using HaAgent.Net;
+using HaAgent.Platform.Network;
 using Npgsql;
 
 namespace HaAgent.Ctl.Sql;

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
-using HaAgent.Client.Members;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
+using HaAgent.Diagnostics.Members;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;

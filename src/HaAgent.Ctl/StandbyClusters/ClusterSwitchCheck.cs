@@ -1,5 +1,5 @@
 using HaAgent.Diagnostics.Explanations;
-using HaAgent.Model.Doctor;
+using HaAgent.Model.Diagnosis;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 

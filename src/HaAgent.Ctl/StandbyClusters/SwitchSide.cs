@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using HaAgent.Client.Requests;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Editing;
 using HaAgent.Ctl.Errors;
@@ -9,6 +8,7 @@ using HaAgent.Ctl.Rest;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
+using HaAgent.Platform.Http;
 
 namespace HaAgent.Ctl.StandbyClusters;
 

@@ -3,7 +3,7 @@ using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Consul.Validation;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Model.Settings;
-using HaAgent.Net;
+using HaAgent.Platform.Network;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Consul;

@@ -1,8 +1,8 @@
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Consul.Client;
-using HaAgent.Dcs.Consul.Doctor;
 using HaAgent.Dcs.Consul.Keys;
 using HaAgent.Dcs.Consul.Options;
+using HaAgent.Dcs.Consul.Survey;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Records;
 using HaAgent.Dcs.Transport;

@@ -1,10 +1,10 @@
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Contracts;
-using HaAgent.Dcs.Etcd.Doctor;
 using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Etcd.Survey;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
-using HaAgent.Net;
+using HaAgent.Platform.Network;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd;

@@ -7,7 +7,7 @@ using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Transport;
 using HaAgent.Model.Settings;
-using HaAgent.Net;
+using HaAgent.Platform.Network;
 
 namespace HaAgent.Dcs.Etcd;
 

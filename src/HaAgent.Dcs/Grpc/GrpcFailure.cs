@@ -1,6 +1,6 @@
 using Grpc.Core;
 using HaAgent.Model.Formats;
-using HaAgent.Net;
+using HaAgent.Platform.Network;
 
 namespace HaAgent.Dcs.Grpc;
 

@@ -5,7 +5,7 @@ using HaAgent.Dcs.Kubernetes.Membership;
 using HaAgent.Dcs.Kubernetes.Options;
 using HaAgent.Dcs.Transport;
 using HaAgent.Model.Settings;
-using HaAgent.Net;
+using HaAgent.Platform.Network;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 

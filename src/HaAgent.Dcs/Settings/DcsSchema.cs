@@ -1,6 +1,6 @@
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
-using HaAgent.Net;
+using HaAgent.Platform.Network;
 using static HaAgent.Model.Settings.SettingTraits;
 using static HaAgent.Model.Settings.SettingTypes;
 

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using HaAgent.Dcs.Settings;
-using HaAgent.Net;
+using HaAgent.Platform.Network;
 
 namespace HaAgent.Dcs.Transport;
 

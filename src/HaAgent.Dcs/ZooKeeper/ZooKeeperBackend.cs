@@ -3,7 +3,7 @@ using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.ZooKeeper.Client;
 using HaAgent.Dcs.ZooKeeper.Options;
 using HaAgent.Model.Settings;
-using HaAgent.Net;
+using HaAgent.Platform.Network;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.ZooKeeper;

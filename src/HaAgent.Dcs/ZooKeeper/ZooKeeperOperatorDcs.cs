@@ -8,7 +8,7 @@ using HaAgent.Dcs.ZooKeeper.Options;
 using HaAgent.Dcs.ZooKeeper.Protocol;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
-using HaAgent.Net;
+using HaAgent.Platform.Network;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.ZooKeeper;

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using HaAgent.Model.Cluster;
-using HaAgent.Model.Doctor;
+using HaAgent.Model.Diagnosis;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;

@@ -10,7 +10,7 @@ using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Requests;
 using HaAgent.Model.Cluster;
-using HaAgent.Model.Doctor;
+using HaAgent.Model.Diagnosis;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;

@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.Json;
 using HaAgent.Core.Rules.Election;
 using HaAgent.Core.State.Election;
-using HaAgent.Model.Doctor;
+using HaAgent.Model.Diagnosis;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;

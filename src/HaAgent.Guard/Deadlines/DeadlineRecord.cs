@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.IO.MemoryMappedFiles;
 using System.Text;
-using HaAgent.Guard.Linux;
+using HaAgent.Platform.Linux;
 using Microsoft.Win32.SafeHandles;
 
 namespace HaAgent.Guard.Deadlines;

@@ -1,6 +1,5 @@
 using System.Text;
-using HaAgent.Guard.Linux;
-using HaAgent.Linux;
+using HaAgent.Platform.Linux;
 
 namespace HaAgent.Guard.Enforcement;
 

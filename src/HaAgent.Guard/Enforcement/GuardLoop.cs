@@ -1,6 +1,6 @@
 using HaAgent.Guard.Deadlines;
-using HaAgent.Guard.Linux;
 using HaAgent.Guard.Processes;
+using HaAgent.Platform.Linux;
 
 namespace HaAgent.Guard.Enforcement;
 

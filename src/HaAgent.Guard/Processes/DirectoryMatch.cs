@@ -1,5 +1,5 @@
 using System.Text;
-using HaAgent.Guard.Linux;
+using HaAgent.Platform.Linux;
 
 namespace HaAgent.Guard.Processes;
 

@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text;
-using HaAgent.Guard.Linux;
-using HaAgent.Linux;
+using HaAgent.Platform.Linux;
 
 namespace HaAgent.Guard.Processes;
 

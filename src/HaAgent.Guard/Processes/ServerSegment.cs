@@ -1,5 +1,4 @@
-using HaAgent.Guard.Linux;
-using HaAgent.Linux;
+using HaAgent.Platform.Linux;
 
 namespace HaAgent.Guard.Processes;
 

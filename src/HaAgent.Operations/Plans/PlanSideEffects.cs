@@ -1,5 +1,5 @@
 using HaAgent.Model.Cluster;
-using HaAgent.Model.Doctor;
+using HaAgent.Model.Diagnosis;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;

@@ -14,7 +14,6 @@ using HaAgent.Model.Values;
 using HaAgent.Runtime.Context;
 using HaAgent.Runtime.Effects;
 using HaAgent.Runtime.Housekeeping;
-using HaAgent.Runtime.Operations;
 using HaAgent.Runtime.Slots;
 using Microsoft.Extensions.Logging;
 

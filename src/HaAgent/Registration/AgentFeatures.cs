@@ -1,4 +1,4 @@
-using HaAgent.Features;
+using HaAgent.Hosting.Extensibility;
 
 namespace HaAgent.Registration;
 
@@ -11,14 +11,14 @@ internal static class AgentFeatures
     /// </summary>
     public static IReadOnlyList<IAgentFeature> All { get; } =
     [
-        new Checks.CheckFeature(),
-        new Doctor.DoctorFeature(),
-        new Operations.OperationFeature(),
-        new Recovery.RecoveryFeature(),
-        new Web.WebFeature(),
-        new Routing.Kubernetes.KubernetesServiceFeature(),
-        new Routing.HaProxy.HaProxyFeature(),
-        new Routing.PgBouncer.PgBouncerFeature(),
-        new Routing.FloatingIp.FloatingIpFeature(),
+        new Features.Health.CheckFeature(),
+        new Features.Health.DoctorFeature(),
+        new Features.Runbooks.OperationFeature(),
+        new Hosting.LostQuorum.RecoveryFeature(),
+        new Features.Web.WebFeature(),
+        new Features.Routing.Kubernetes.KubernetesServiceFeature(),
+        new Features.Routing.HaProxy.HaProxyFeature(),
+        new Features.Routing.PgBouncer.PgBouncerFeature(),
+        new Features.Routing.FloatingIp.FloatingIpFeature(),
     ];
 }

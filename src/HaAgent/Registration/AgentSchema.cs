@@ -1,10 +1,10 @@
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
 using HaAgent.Dcs;
-using HaAgent.Events;
-using HaAgent.Guarding;
+using HaAgent.Hosting.Events;
+using HaAgent.Hosting.Guarding;
 using HaAgent.Model.Settings;
-using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Configuration.Settings;
 
 namespace HaAgent.Registration;
 

@@ -3,12 +3,12 @@ using System.Text;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Generating;
 using HaAgent.Configuration.Local;
-using HaAgent.Guard.Linux;
+using HaAgent.Hosting.AgentProcess;
+using HaAgent.Hosting.Options;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
-using HaAgent.Platform;
-using HaAgent.Postgres.Introspection;
-using HaAgent.ProcessOptions;
+using HaAgent.Platform.Linux;
+using HaAgent.Postgres.Configuration.Introspection;
 using HaAgent.Registration;
 
 namespace HaAgent.Setup;

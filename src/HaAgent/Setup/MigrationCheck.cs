@@ -3,12 +3,12 @@ using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
 using HaAgent.Core.State.Election;
-using HaAgent.Linux;
+using HaAgent.Hosting.AgentProcess;
+using HaAgent.Hosting.Rest.PeerClient;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
-using HaAgent.Platform;
-using HaAgent.Rest.PeerClient;
+using HaAgent.Platform.Linux;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Setup;

@@ -1,11 +1,11 @@
-using HaAgent.Checks;
 using HaAgent.Configuration.Options;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Features.Health.Checks;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Model.Values;
-using HaAgent.Postgres.PgBouncer;
+using HaAgent.Postgres.Connections.Sql;
 using HaAgent.Setup.Validation;
 
 namespace HaAgent.Setup;

@@ -1,7 +1,7 @@
 using HaAgent.Configuration.Local;
+using HaAgent.Hosting.Options;
 using HaAgent.Model.Settings;
-using HaAgent.Postgres.Settings;
-using HaAgent.ProcessOptions;
+using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Registration;
 
 namespace HaAgent.Setup;

@@ -1,7 +1,7 @@
 using HaAgent.Configuration.Local;
+using HaAgent.Hosting.AgentProcess;
+using HaAgent.Hosting.Options;
 using HaAgent.Model.Settings;
-using HaAgent.Platform;
-using HaAgent.ProcessOptions;
 using HaAgent.Registration;
 using HaAgent.Setup.Validation;
 

@@ -17,35 +17,23 @@ public class DependencyTests
         ["HaAgent.Diagnostics"] = ["HaAgent.Core"],
         ["HaAgent.Runtime"] = ["HaAgent.Diagnostics"],
         ["HaAgent.Operations"] = ["HaAgent.Runtime"],
-        ["HaAgent.Linux"] = [],
-        ["HaAgent.Configuration"] = ["HaAgent.Linux", "HaAgent.Model", "HaAgent.Net"],
-        ["HaAgent.Net"] = ["HaAgent.Linux", "HaAgent.Model"],
-        ["HaAgent.Dcs"] = ["HaAgent.Configuration", "HaAgent.Model", "HaAgent.Net"],
-        ["HaAgent.Guard"] = ["HaAgent.Linux"],
+        ["HaAgent.Platform"] = ["HaAgent.Model"],
+        ["HaAgent.Configuration"] = ["HaAgent.Model", "HaAgent.Platform"],
+        ["HaAgent.Dcs"] = ["HaAgent.Configuration", "HaAgent.Model", "HaAgent.Platform"],
+        ["HaAgent.Guard"] = ["HaAgent.Platform"],
         ["HaAgent.GuardProgram"] = ["HaAgent.Guard"],
-        ["HaAgent.Postgres"] = ["HaAgent.Guard", "HaAgent.Linux", "HaAgent.Model", "HaAgent.Net"],
-        ["HaAgent.Client"] = ["HaAgent.Diagnostics", "HaAgent.Net"],
+        ["HaAgent.Postgres"] = ["HaAgent.Guard", "HaAgent.Model", "HaAgent.Platform"],
+        ["HaAgent.Hosting"] = ["HaAgent.Configuration", "HaAgent.Dcs", "HaAgent.Postgres", "HaAgent.Runtime"],
+        ["HaAgent.Features"] = ["HaAgent.Hosting", "HaAgent.Operations"],
         ["HaAgent.Ctl"] =
         [
-            "HaAgent.Client",
             "HaAgent.Configuration",
             "HaAgent.Dcs",
             "HaAgent.Diagnostics",
-            "HaAgent.Net",
             "HaAgent.Operations",
+            "HaAgent.Platform",
         ],
-        ["HaAgent"] =
-        [
-            "HaAgent.Client",
-            "HaAgent.Configuration",
-            "HaAgent.Dcs",
-            "HaAgent.Guard",
-            "HaAgent.Linux",
-            "HaAgent.Net",
-            "HaAgent.Operations",
-            "HaAgent.Postgres",
-            "HaAgent.Runtime",
-        ],
+        ["HaAgent"] = ["HaAgent.Features"],
     };
 
     [Fact]
@@ -97,7 +85,7 @@ public class DependencyTests
 
     private static bool IsOnLeasePath(SourceFile file) =>
         file.Project is "HaAgent.Core" or "HaAgent.Runtime" or "HaAgent.Dcs" or "HaAgent.Guard" or "HaAgent.Postgres"
-        || file.Path.StartsWith("src/HaAgent/Guarding/", StringComparison.Ordinal);
+        || file.Path.StartsWith("src/HaAgent.Hosting/Guarding/", StringComparison.Ordinal);
 
     [Theory]
     [InlineData("Routing/FloatingIp")]
@@ -107,8 +95,8 @@ public class DependencyTests
     {
         var name = folder.Replace('/', '.');
         var users = SourceFile
-            .All.Where(file => file.Project == "HaAgent")
-            .Where(file => !file.Path.StartsWith($"src/HaAgent/{folder}/", StringComparison.Ordinal))
+            .All.Where(file => file.Project is "HaAgent" or "HaAgent.Features")
+            .Where(file => !file.Path.StartsWith($"src/HaAgent.Features/{folder}/", StringComparison.Ordinal))
             .Where(file =>
                 file.Find<QualifiedNameSyntax>()
                     .Any(used => $".{used}.".Contains($".{name}.", StringComparison.Ordinal))

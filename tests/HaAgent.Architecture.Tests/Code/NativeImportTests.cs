@@ -7,19 +7,19 @@ public class NativeImportTests
 {
     /// <summary>The build program is compiled before all other projects, so it has its own import.</summary>
     [Fact]
-    public void OnlyTheLinuxProjectDeclaresImports()
+    public void OnlyTheLinuxFolderDeclaresImports()
     {
         var imports = SourceFile
-            .All.Where(file => file.Project is not ("HaAgent.Linux" or "HaAgent.Build"))
+            .All.Where(file => file.Folder != "HaAgent.Platform.Linux" && file.Project != "HaAgent.Build")
             .SelectMany(file => file.Find<AttributeSyntax>().Where(IsImport).Select(file.Locate));
 
-        Findings.AssertNone(imports, "Declare these functions in HaAgent.Linux.Libc.");
+        Findings.AssertNone(imports, "Declare these functions in HaAgent.Platform.Linux.Libc.");
     }
 
     /// <summary>The lease guard loads this project, and must stay small.</summary>
     [Fact]
-    public void LinuxProjectUsesNoPackages() =>
-        Assert.Empty(Repository.References("HaAgent.Linux", "PackageReference"));
+    public void PlatformProjectUsesNoPackages() =>
+        Assert.Empty(Repository.References("HaAgent.Platform", "PackageReference"));
 
     private static bool IsImport(AttributeSyntax attribute) =>
         attribute.Name.GetLastToken().Text

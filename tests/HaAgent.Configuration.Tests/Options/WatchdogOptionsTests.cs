@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Yaml;
-using HaAgent.Guarding;
+using HaAgent.Hosting.Guarding;
 
 namespace HaAgent.Configuration.Tests.Options;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Ctl.Tests.Doubles;
-using HaAgent.Model.Doctor;
+using HaAgent.Model.Diagnosis;
 using HaAgent.Model.Findings;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;

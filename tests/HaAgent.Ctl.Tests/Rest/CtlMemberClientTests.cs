@@ -1,9 +1,9 @@
-using HaAgent.Client.Requests;
 using HaAgent.Configuration.Options;
 using HaAgent.Ctl.Rest;
 using HaAgent.Ctl.Tests.Doubles;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Http;
 
 namespace HaAgent.Ctl.Tests.Rest;
 

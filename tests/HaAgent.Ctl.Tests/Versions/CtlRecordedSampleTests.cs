@@ -2,7 +2,7 @@ using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Commands;
 using HaAgent.Ctl.Tests.Doubles;
 using HaAgent.Diagnostics.Explanations;
-using HaAgent.Model.Doctor;
+using HaAgent.Model.Diagnosis;
 using HaAgent.Testing.Versions;
 using static HaAgent.Testing.Versions.RecordedFormats;
 

@@ -1,4 +1,4 @@
-using HaAgent.Guard.Linux;
+using HaAgent.Platform.Linux;
 using HaAgent.Testing;
 
 namespace HaAgent.EndToEnd.Tests.GuardSoak;

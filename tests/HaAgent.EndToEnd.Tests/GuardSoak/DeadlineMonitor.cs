@@ -1,6 +1,6 @@
 using System.Collections.Frozen;
 using HaAgent.Guard.Deadlines;
-using HaAgent.Guard.Linux;
+using HaAgent.Platform.Linux;
 using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.GuardSoak;

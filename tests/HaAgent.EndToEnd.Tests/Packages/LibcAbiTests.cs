@@ -1,13 +1,13 @@
 using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Text.RegularExpressions;
-using HaAgent.Linux;
+using HaAgent.Platform.Linux;
 using HaAgent.Testing;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Packages;
 
-/// <summary>Lets clang compare the declarations in <c>HaAgent.Linux</c> with each platform's headers.</summary>
+/// <summary>Lets clang compare the declarations in <c>HaAgent.Platform</c> with each platform's headers.</summary>
 public partial class LibcAbiTests
 {
     private const string Headers =
@@ -16,7 +16,7 @@ public partial class LibcAbiTests
         + "sys/socket netinet/in netinet/tcp net/if_arp linux/capability linux/if_ether linux/rtnetlink "
         + "linux/inet_diag linux/sock_diag sys/statvfs";
 
-    /// <summary>The sizes and values that code outside of <c>HaAgent.Linux</c> relies on.</summary>
+    /// <summary>The sizes and values that code outside of <c>HaAgent.Platform</c> relies on.</summary>
     private static readonly string[] Assumptions =
     [
         "sizeof(sigset_t) == 128 && sizeof(posix_spawnattr_t) <= 1024 && sizeof(posix_spawn_file_actions_t) <= 512",
@@ -57,7 +57,7 @@ public partial class LibcAbiTests
 
     /// <summary>Reads the sources, because a property returns only the value for this machine.</summary>
     private static IEnumerable<string> FindConstants() =>
-        from file in Directory.GetFiles(Checkout.GetPath("src/HaAgent.Linux"), "Libc*.cs")
+        from file in Directory.GetFiles(Checkout.GetPath("src/HaAgent.Platform"), "Libc*.cs")
         from match in Constant().Matches(File.ReadAllText(file))
         select $"(long)({match.Groups["name"]}) == ({match.Groups["value"]})";
 

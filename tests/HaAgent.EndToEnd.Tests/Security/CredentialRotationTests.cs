@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.Support;
-using HaAgent.Net;
+using HaAgent.Platform.Network;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Consul;

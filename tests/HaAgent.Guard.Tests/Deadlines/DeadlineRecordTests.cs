@@ -1,5 +1,5 @@
 using HaAgent.Guard.Deadlines;
-using HaAgent.Guard.Linux;
+using HaAgent.Platform.Linux;
 using HaAgent.Testing;
 
 namespace HaAgent.Guard.Tests.Deadlines;

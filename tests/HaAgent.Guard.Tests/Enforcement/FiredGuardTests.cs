@@ -1,7 +1,7 @@
 using System.IO.Pipes;
 using HaAgent.Guard.Deadlines;
-using HaAgent.Guard.Linux;
 using HaAgent.Guard.Tests.Support;
+using HaAgent.Platform.Linux;
 
 namespace HaAgent.Guard.Tests.Enforcement;
 

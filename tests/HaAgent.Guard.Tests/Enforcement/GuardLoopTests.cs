@@ -1,6 +1,6 @@
 using HaAgent.Guard.Deadlines;
-using HaAgent.Guard.Linux;
 using HaAgent.Guard.Tests.Support;
+using HaAgent.Platform.Linux;
 
 namespace HaAgent.Guard.Tests.Enforcement;
 

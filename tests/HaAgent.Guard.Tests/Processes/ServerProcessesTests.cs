@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Text;
-using HaAgent.Guard.Linux;
 using HaAgent.Guard.Processes;
 using HaAgent.Guard.Tests.Support;
+using HaAgent.Platform.Linux;
 using HaAgent.Testing;
 using HaAgent.Testing.Processes;
 

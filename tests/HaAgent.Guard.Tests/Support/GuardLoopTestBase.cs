@@ -3,8 +3,8 @@ using System.Diagnostics;
 using System.Runtime.InteropServices;
 using HaAgent.Guard.Deadlines;
 using HaAgent.Guard.Enforcement;
-using HaAgent.Guard.Linux;
 using HaAgent.Guard.Processes;
+using HaAgent.Platform.Linux;
 using HaAgent.Testing;
 using Microsoft.Win32.SafeHandles;
 

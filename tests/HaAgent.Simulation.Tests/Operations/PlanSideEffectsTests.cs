@@ -1,4 +1,4 @@
-using HaAgent.Model.Doctor;
+using HaAgent.Model.Diagnosis;
 using HaAgent.Model.Operations;
 using HaAgent.Operations;
 using HaAgent.Operations.Plans;

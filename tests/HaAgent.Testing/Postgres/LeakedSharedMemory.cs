@@ -1,5 +1,5 @@
 using System.Globalization;
-using HaAgent.Linux;
+using HaAgent.Platform.Linux;
 
 namespace HaAgent.Testing.Postgres;
 

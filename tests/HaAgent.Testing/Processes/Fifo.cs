@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text;
-using HaAgent.Linux;
+using HaAgent.Platform.Linux;
 
 namespace HaAgent.Testing.Processes;
 

@@ -3,10 +3,11 @@ using System.Text;
 using CsCheck;
 using HaAgent.Core.State.Election;
 using HaAgent.Diagnostics.Explanations;
+using HaAgent.Hosting.Rest.PeerClient;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
-using HaAgent.Rest.PeerClient;
+using HaAgent.Shared.Agents;
 using static HaAgent.HostileInput;
 
 namespace HaAgent.Tests.Records;

@@ -6,6 +6,7 @@ using HaAgent.Core.State.Server;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
+using HaAgent.Shared.Agents;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Tests.Records;

@@ -5,6 +5,7 @@ using HaAgent.Dcs.Records;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
+using HaAgent.Shared.Agents;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Tests.Records;

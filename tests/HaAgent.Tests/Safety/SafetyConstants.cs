@@ -1,8 +1,8 @@
 using HaAgent.Core.State.Lease;
 using HaAgent.Guard.Enforcement;
-using HaAgent.Guarding;
+using HaAgent.Hosting.AgentProcess;
+using HaAgent.Hosting.Guarding;
 using HaAgent.Model.Values;
-using HaAgent.Platform;
 using HaAgent.Runtime.Fencing;
 
 namespace HaAgent.Tests.Safety;

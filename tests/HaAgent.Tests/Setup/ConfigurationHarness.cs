@@ -1,13 +1,13 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Yaml;
-using HaAgent.Logging;
+using HaAgent.Hosting.Logging;
+using HaAgent.Hosting.Options;
+using HaAgent.Hosting.Settings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
-using HaAgent.Postgres.Settings;
-using HaAgent.ProcessOptions;
+using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Registration;
-using HaAgent.Settings;
 using HaAgent.Setup;
 using HaAgent.Setup.Validation;
 using HaAgent.Testing;

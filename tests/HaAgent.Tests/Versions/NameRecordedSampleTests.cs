@@ -1,13 +1,13 @@
 using System.Reflection;
 using HaAgent.Configuration.Local;
 using HaAgent.Core.Reasons;
+using HaAgent.Hosting.Options;
+using HaAgent.Hosting.SelfRestart;
 using HaAgent.Model.Events;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
-using HaAgent.ProcessOptions;
 using HaAgent.Registration;
 using HaAgent.Testing;
-using HaAgent.Upgrade;
 using Microsoft.Extensions.Logging;
 using static HaAgent.Testing.Versions.RecordedFormats;
 

@@ -10,9 +10,9 @@ using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
 using HaAgent.Runtime.Status;
+using HaAgent.Shared.Agents;
 using HaAgent.Testing;
 using HaAgent.Testing.Versions;
-using HaAgent.Tests.Support;
 using static HaAgent.Testing.Versions.RecordedFormats;
 using static HaAgent.Tests.Versions.SampleRecords;
 
@@ -59,11 +59,11 @@ public sealed partial class RestRecordedSampleTests
             },
         };
 
-    /// <summary><see cref="Web.OpenApiTests"/> checks that the description matches the routes.</summary>
+    /// <summary><see cref="OpenApiTests"/> checks that the description matches the routes.</summary>
     [Fact]
     public void KeepsRoutes()
     {
-        var description = JsonNode.Parse(File.ReadAllText(Checkout.GetPath("src/HaAgent/Rest/openapi.json")))!;
+        var description = JsonNode.Parse(File.ReadAllText(Checkout.GetPath("src/HaAgent.Hosting/Rest/openapi.json")))!;
         AssertOffered(
             "rest/routes.txt",
             from path in description["paths"]!.AsObject()
@@ -139,7 +139,7 @@ public sealed partial class RestRecordedSampleTests
     public void KeepsMetricNamesOfFeatures() =>
         AssertOffered(
             "metrics/names.txt",
-            from file in Directory.EnumerateFiles(Checkout.GetPath("src/HaAgent"), "*.cs", SearchOption.AllDirectories)
+            from file in Directory.EnumerateFiles(Checkout.GetPath("src"), "*.cs", SearchOption.AllDirectories)
             from call in MetricCall().Matches(File.ReadAllText(file))
             select call.Groups["name"].Value
         );

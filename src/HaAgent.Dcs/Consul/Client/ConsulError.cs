@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
-using HaAgent.Net;
+using HaAgent.Platform.Network;
 
 namespace HaAgent.Dcs.Consul.Client;
 

@@ -16,7 +16,7 @@ namespace HaAgent.Dcs.Etcd.Caching;
 /// <remarks>
 /// A watch without events can mean an idle cluster, a dead connection, or an etcd member without a quorum. The session
 /// therefore repeats the read, which is linearizable, whenever no read has happened for
-/// <see cref="HaAgent.Dcs.Etcd.Options.CacheTiming.RefreshInterval"/>. The session ends if that read fails, or if the
+/// <see cref="HaAgent.Dcs.Caching.CacheTiming.RefreshInterval"/>. The session ends if that read fails, or if the
 /// watch does not deliver a change that a read has found.
 /// <para>
 /// Watch progress requests cannot replace these reads: before etcd 3.4.25 and 3.5.8 their responses can overtake

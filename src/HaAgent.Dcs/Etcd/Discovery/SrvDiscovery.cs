@@ -3,7 +3,7 @@ using System.Text.Json;
 using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Transport;
 using HaAgent.Model.Values;
-using HaAgent.Net;
+using HaAgent.Platform.Network;
 
 namespace HaAgent.Dcs.Etcd.Discovery;
 

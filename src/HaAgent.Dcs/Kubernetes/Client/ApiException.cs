@@ -1,7 +1,7 @@
 using System.Net;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
-using HaAgent.Net;
+using HaAgent.Platform.Network;
 
 namespace HaAgent.Dcs.Kubernetes.Client;
 

@@ -1,7 +1,7 @@
 using HaAgent.Dcs.Settings;
-using HaAgent.Linux;
 using HaAgent.Model.Settings;
-using HaAgent.Net;
+using HaAgent.Platform.Linux;
+using HaAgent.Platform.Network;
 
 namespace HaAgent.Dcs.Kubernetes.Options;
 

@@ -4,7 +4,7 @@ using HaAgent.Configuration.Yaml;
 using HaAgent.Dcs.Settings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
-using HaAgent.Net;
+using HaAgent.Platform.Network;
 
 namespace HaAgent.Dcs.Kubernetes.Options;
 

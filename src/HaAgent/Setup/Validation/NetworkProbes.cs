@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using HaAgent.Net;
+using HaAgent.Platform.Network;
 
 namespace HaAgent.Setup.Validation;
 

@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
-using HaAgent.Linux;
 using HaAgent.Model.Settings;
-using HaAgent.Postgres.Processes;
-using HaAgent.Postgres.Settings;
-using HaAgent.Postgres.Versions;
+using HaAgent.Platform.Linux;
+using HaAgent.Platform.Processes;
+using HaAgent.Postgres.Configuration.Settings;
+using HaAgent.Postgres.Configuration.Versions;
 
 namespace HaAgent.Setup.Validation;
 

@@ -6,7 +6,7 @@ using HaAgent.Configuration.Tls;
 using HaAgent.Dcs;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
-using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Configuration.Settings;
 
 namespace HaAgent.Setup.Validation;
 

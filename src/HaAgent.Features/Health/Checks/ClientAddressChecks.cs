@@ -1,0 +1,171 @@
+using System.Text.Json.Nodes;
+using HaAgent.Features.Health.Scheduling;
+using HaAgent.Features.Health.Server;
+using HaAgent.Hosting.Extensibility;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Settings;
+using HaAgent.Platform.Network;
+using HaAgent.Postgres.Configuration.Settings;
+using HaAgent.Postgres.Connections.Sql;
+using Microsoft.Extensions.DependencyInjection;
+using static HaAgent.Model.Settings.SettingTypes;
+
+namespace HaAgent.Features.Health.Checks;
+
+/// <summary>Lets the leader connect to the addresses that the applications use.</summary>
+/// <remarks>
+/// The addresses are alternatives, like the hosts of a libpq connection string: a client skips those that refuse the
+/// connection or time out, and depends on the first that does neither.
+/// </remarks>
+internal sealed class ClientAddressChecks(FeatureContext agent)
+{
+    /// <summary>A proxy may alternate between its servers, so a single address gets several logins.</summary>
+    private const int MinLogins = 3;
+
+    public NodeCheck[] All =>
+        [
+            new("the addresses of the applications", Question.Writes, CheckSchedule.Continuous, ProbeAllAsync)
+            {
+                AppliesTo = check => check.IsServing && GetAddresses(check).Length > 0,
+                MayBlock = false,
+            },
+            new("the login of the applications", Question.Writes, CheckSchedule.Login, LogInToAllAsync)
+            {
+                AppliesTo = check =>
+                    check is { IsServing: true, Status.Postgres.InRecovery: false }
+                    && check.Options.Features.Find<ClientLogin>() is not null,
+            },
+            new("the certificates that clients get", Question.Security, CheckSchedule.Rare, CheckCertificatesAsync)
+            {
+                AppliesTo = check => check.IsServing && GetAddresses(check).Length > 0,
+            },
+        ];
+
+    private async Task<IEnumerable<Finding>> ProbeAllAsync(CheckContext check) =>
+        Judge(
+            await Task.WhenAll(GetAddresses(check).Select(ProbeAsync)),
+            FindingCatalog.ClientAddressDown,
+            "connections succeed"
+        );
+
+    private async Task<IEnumerable<Finding>> LogInToAllAsync(CheckContext check)
+    {
+        var (addresses, login) = (GetAddresses(check), check.Options.Features.Find<ClientLogin>()!);
+        var results = await Task.WhenAll(addresses.Select(LogInAsync));
+
+        // The other check reports the addresses that are down.
+        return Judge(results, FindingCatalog.ClientLogin, "the applications' login succeeds")
+            .Where(finding => finding.Kind != FindingCatalog.ClientAddressDown);
+
+        // The probe runs at the same time, because both timeouts together would exceed that of a check.
+        async Task<Finding?> LogInAsync(SqlAddress address)
+        {
+            var probe = ProbeAsync(address);
+            var logins = addresses.Length == 1 ? MinLogins : 1;
+            var fault = await login.CheckAsync(address, logins, check.Commands, agent.Clock);
+            return await probe ?? fault;
+        }
+    }
+
+    /// <summary>If a client would succeed, returns that fact, and the faults as warnings.</summary>
+    /// <param name="results">The fault of each address, or null if it works.</param>
+    internal static IEnumerable<Finding> Judge(Finding?[] results, FindingKind kind, string success)
+    {
+        var faults = results.OfType<Finding>().ToList();
+        if (results.SkipWhile(IsSkippedByClients).ToList() is not [null, ..])
+        {
+            return faults;
+        }
+
+        var count = results.Length > 1 ? $" at {results.Length - faults.Count} of {results.Length} addresses" : "";
+        return faults.Select(fault => fault.AtMostWarning()).Append(kind.Ok(success + count));
+
+        static bool IsSkippedByClients(Finding? fault) =>
+            fault?.Kind == FindingCatalog.ClientAddressDown && fault.Evidence != ClientProbe.Closed;
+    }
+
+    /// <summary>A pooler keeps its old certificate until a reload, and the agent's login may not verify it.</summary>
+    private async Task<IEnumerable<Finding>> CheckCertificatesAsync(CheckContext check)
+    {
+        var addresses = GetAddresses(check).Where(address => !address.Host.StartsWith('/'));
+        return (await Task.WhenAll(addresses.Select(CheckCertificateAsync))).SelectMany(findings => findings);
+    }
+
+    private async Task<IEnumerable<Finding>> CheckCertificateAsync(SqlAddress address)
+    {
+        var (name, now) = ($"at the applications' address {address}", agent.Clock.GetUtcNow());
+        var expiry = await ServerCertificateProbe.GetExpiryAsync(new($"postgres://{address}"), tls: null, agent.Clock);
+        return CertificateValidity
+            .Check(name, expiry ?? DateTimeOffset.MaxValue, now, AdviceCommands.ShowPoolerStatus())
+            .Select(finding => finding with { Question = expiry <= now ? Question.Writes : Question.Security });
+    }
+
+    private SqlAddress[] GetAddresses(CheckContext check) =>
+        ClientAddressSchema.Addresses.Read(check.Options.Local.Root)
+        ?? (SqlAddress.FromConnUrl(agent.Identity.ProxyUrl) is { } proxy ? [proxy] : []);
+
+    private async Task<Finding?> ProbeAsync(SqlAddress address) =>
+        await ClientProbe.FindErrorAsync(address, agent.Clock) is { } error
+            ? FindingCatalog.ClientAddressDown.Critical(
+                $"the applications' address {address} does not lead to PostgreSQL",
+                error,
+                "Check the proxy or pooler at this address, its health check of the leader, and the firewall.",
+                AdviceCommands.ProbeServer($"postgres://{address}")
+            ) with
+            {
+                Host = address.Host,
+            }
+            : null;
+}
+
+/// <summary>Declares the settings that describe how the applications connect.</summary>
+internal static class ClientAddressSchema
+{
+    internal static readonly SettingSection Section = new("haagent") { ReadOptions = ReadLogin };
+
+    /// <summary>
+    /// The addresses at which applications reach the primary, such as the write port of HAProxy. The leader
+    /// <see href="docs/reference/findings.md#client_address_down">checks them</see>.
+    /// </summary>
+    /// <value><c>postgresql.proxy_address</c></value>
+    public static readonly Setting<SqlAddress[]?> Addresses = Section.Optional(
+        "client_addresses",
+        ListOf(Scalar.Named("HOST:PORT").Select(text => SqlAddress.Parse(text, defaultPort: 0)))
+    );
+
+    /// <summary>
+    /// The user as which the leader <see href="docs/reference/findings.md#client_login">logs in</see> at these
+    /// addresses, with the keys of a user in
+    /// <see href="docs/reference/settings.md#postgresqlauthentication"><c>postgresql.authentication</c></see>.
+    /// </summary>
+    /// <value>no login</value>
+    public static readonly Setting<JsonObject?> User = Section.Optional("client_authentication", Mapping);
+
+    /// <summary>The database for that login.</summary>
+    /// <value>the user's name</value>
+    public static readonly Setting<string?> Database = Section.Optional("client_database", Scalar);
+
+    internal static readonly SettingSection[] Sections =
+    [
+        Section,
+        UserSchema.Rewind with
+        {
+            Path = User.Path,
+            VariablePrefix = null,
+        },
+    ];
+
+    private static ClientLogin? ReadLogin(JsonObject root)
+    {
+        if (User.Read(root) is not { } settings)
+        {
+            return null;
+        }
+
+        var user = UserCredentials.Read(settings, User.Path);
+        var hasAddress = Addresses.Read(root) is not null || PostgresSchema.ProxyAddress.Read(root) is not null;
+        return user.Username is { } name && hasAddress
+            ? new ClientLogin(user, Database.Read(root) ?? name)
+            : throw new ConfigurationException(User.Path, null, $"needs a username, and {Addresses.Path}.");
+    }
+}

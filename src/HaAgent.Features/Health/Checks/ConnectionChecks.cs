@@ -1,0 +1,192 @@
+using System.Net.Sockets;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Features.Health.Scheduling;
+using HaAgent.Features.Health.Server;
+using HaAgent.Hosting.Rest.PeerClient;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Platform.Network;
+using HaAgent.Postgres.Connections.Sql;
+
+namespace HaAgent.Features.Health.Checks;
+
+/// <summary>Tries the connections to each other member, any of which can become the leader.</summary>
+internal sealed class ConnectionChecks(CheckContext context, HttpPeerClient peers, LoginProbe logins)
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan HostTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly Upstream? _upstream = context.Status.Upstream;
+
+    public async Task<IEnumerable<Finding>> RunAsync()
+    {
+        var others = context.Status.LastCluster?.Members.RemoveAll(member => member.Name == context.Status.Name) ?? [];
+        var results = await Task.WhenAll(
+            others
+                .Select(CheckMemberAsync)
+                .Concat(FindLostMembers().Select(CheckHostAsync))
+                .Append(CheckRemotePrimaryAsync())
+        );
+        return results.SelectMany(findings => findings);
+    }
+
+    /// <summary>
+    /// Returns the members without a key that the cluster still expects, or whose services are missed.
+    /// </summary>
+    private IEnumerable<Member> FindLostMembers()
+    {
+        var (status, cluster) = (context.Status, context.Status.LastCluster ?? ClusterState.Empty);
+        var expected = new ClusterSurvey(status.Scope, cluster, status.Settings, []).FindMissingMembers();
+        return from member in context.KnownMembers
+            where cluster.FindMember(member.Name) is null
+            let host = SqlAddress.FromConnUrl(member.ConnUrl)?.Host
+            where
+                expected.Intersect([member.Name.Value, member.Name.ToSlotName()]).Any()
+                || context.Faults.Any(fault => fault.Host is not null && fault.Host == host)
+            select member;
+    }
+
+    /// <summary>Reports a host that neither accepts nor refuses a connection to its agent or to its server.</summary>
+    private static async Task<IEnumerable<Finding>> CheckHostAsync(Member member)
+    {
+        if ((await Task.WhenAll(IsUnansweredAsync(member.ApiUrl), IsUnansweredAsync(member.ConnUrl))).Contains(false))
+        {
+            return [];
+        }
+
+        var finding = FindingCatalog.HostDown.Warning(
+            $"the host of {member.Name} is down or cut off",
+            "neither its agent's port nor PostgreSQL's responds",
+            "Start the host, or repair its network. If it is lost for good, replace the member.",
+            AdviceCommands.ProbeServer(member.ConnUrl ?? "")
+        );
+
+        // Other findings may know a member without a key only by the name of its slot.
+        return [finding with { Member = member.Name.Value, Peer = member.Name.ToSlotName() }];
+    }
+
+    private static async Task<bool> IsUnansweredAsync(string? address)
+    {
+        if (!Uri.TryCreate(address, UriKind.Absolute, out var url) || url.Port <= 0)
+        {
+            return false;
+        }
+
+        var result = await TcpProbe.ConnectAsync(url.IdnHost, url.Port, HostTimeout, CancellationToken.None);
+        return result is SocketError.TimedOut or SocketError.HostUnreachable;
+    }
+
+    private async Task<IEnumerable<Finding>> CheckRemotePrimaryAsync() =>
+        _upstream is { Remote: not null } && await logins.TryReplicationAsync(_upstream, isStandby: false) is { } error
+            ? [ReportReplication(_upstream, error)]
+            : [];
+
+    private async Task<IEnumerable<Finding>> CheckMemberAsync(Member member)
+    {
+        var loginChecks = CheckLoginsAsync(member);
+        var reply = await peers.GetStatusAsync(member, Timeout);
+        var findings = await loginChecks;
+        if (reply.Failure is not null)
+        {
+            findings.RemoveAll(finding => finding.Kind == FindingCatalog.PeerUnreachable);
+            findings.Add(
+                ConnectionFailure.Report(
+                    FindingCatalog.PeerUnreachable,
+                    $"the REST API of {member.Name} cannot be reached",
+                    member.ApiUrl,
+                    reply.Text,
+                    member.ApiUrl is { } url ? AdviceCommands.ProbeApi(url) : context.Commands.List()
+                )
+            );
+        }
+        else if (JsonInput.Parse(reply.Text).GetText("state") != "running")
+        {
+            // The member key is outdated, and the member itself reports that its server is down.
+            findings.Clear();
+        }
+
+        var host = reply.Failure is null ? [] : await CheckHostAsync(member);
+        return findings
+            .Concat(CheckScheme(member))
+            .Select(finding => finding with { Peer = member.Name.Value })
+            .Concat(host);
+    }
+
+    private async Task<List<Finding>> CheckLoginsAsync(Member member)
+    {
+        var mayBeUpstream = !member.Tags.NoFailover || member.Name == _upstream?.Name;
+
+        // The bootstrap creates the roles after it has started the server.
+        var isBootstrapping = context.Status.LastCluster is { Initialize: "" };
+        if (!mayBeUpstream || isBootstrapping || member is not { IsRunning: true, ConnUrl: { } url })
+        {
+            return [];
+        }
+
+        var (server, isStandby) = (new Upstream(member.Name, url), member.Role == PostgresRole.Replica);
+        var rewind = logins.TryRewindAsync(server, isStandby);
+        List<Finding> findings = await logins.TryReplicationAsync(server, isStandby) is { } error
+            ? [ReportReplication(server, error)]
+            : [];
+        if (await rewind is { } rewindError && !ConnectionFailure.Classify(rewindError).IsUnreachable)
+        {
+            findings.Add(
+                ConnectionFailure.Report(
+                    FindingCatalog.RewindLogin,
+                    "pg_rewind could not use its login",
+                    $"on {member.Name}",
+                    rewindError,
+                    GetLoginCommand(server, rewindError)
+                )
+            );
+        }
+
+        return findings;
+    }
+
+    private Finding ReportReplication(Upstream server, string error)
+    {
+        var (name, isUnreachable) = (server.Name, ConnectionFailure.Classify(error).IsUnreachable);
+        var (kind, clause) = (IsUpstream: name == _upstream?.Name, isUnreachable) switch
+        {
+            (true, true) => (FindingCatalog.UpstreamUnreachable, $"the upstream server {name} cannot be reached"),
+            (true, false) => (FindingCatalog.ReplicationLogin, $"the replication login to {name} fails"),
+            (false, true) => (FindingCatalog.PeerUnreachable, $"PostgreSQL on {name} cannot be reached"),
+            (false, false) => (FindingCatalog.FailoverLogin, $"after a failover to {name}, replication would fail"),
+        };
+        var command =
+            isUnreachable || server.Remote is not null
+                ? AdviceCommands.ProbeServer(server.ConnUrl)
+                : GetLoginCommand(server, error);
+        return ConnectionFailure.Report(kind, clause, server.ConnUrl, error, command);
+    }
+
+    /// <remarks>A query would need a login that the same fault may prevent, unless the fault is in the role.</remarks>
+    private string GetLoginCommand(Upstream server, string error)
+    {
+        var commands = new AdviceCommands(context.Status.Scope, server.Name);
+        return ConnectionFailure.Classify(error).IsOfRole
+            ? commands.Query("SELECT rolname, rolcanlogin, rolreplication, rolconnlimit, rolvaliduntil FROM pg_roles")
+            : commands.ShowConfig();
+    }
+
+    private IEnumerable<Finding> CheckScheme(Member member)
+    {
+        if (
+            context.Options.Ctl is { Authentication: not null } ctl
+            && Uri.TryCreate(member.ApiUrl, UriKind.Absolute, out var url)
+            && !ctl.MaySendCredentialsTo(url)
+        )
+        {
+            yield return FindingCatalog.PeerNoTls.Warning(
+                $"{member.Name} does not use TLS, so it is not sent the REST password that failsafe mode needs",
+                member.ApiUrl,
+                $"Set restapi.certfile on {member.Name}, and reload it.",
+                new AdviceCommands(context.Status.Scope, member.Name).Reload()
+            );
+        }
+    }
+}

@@ -1,0 +1,81 @@
+using System.Net;
+using System.Net.NetworkInformation;
+using HaAgent.Dcs.Contracts;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Values;
+using HaAgent.Platform.Network;
+
+namespace HaAgent.Features.Health.Checks;
+
+/// <summary>Finds the members that share a host with each server of the DCS, by their IP addresses.</summary>
+internal sealed class DcsPlacement(NodeName self, (string Name, IPAddress[] Addresses)[] members)
+{
+    private static readonly TimeSpan LookupTimeout = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Looks up the addresses that the members have published.</summary>
+    public static async Task<DcsPlacement> ResolveAsync(NodeName self, IEnumerable<Member> members) =>
+        new(
+            self,
+            await Task.WhenAll(
+                members.Select(async member => (member.Name.Value, await LookUpAsync(member.ConnUrl, member.ApiUrl)))
+            )
+        );
+
+    /// <summary>Returns a voter for each server, in the same order.</summary>
+    public Task<DcsVoter[]> LocateAsync(IReadOnlyList<DcsServerState> servers, Instant now) =>
+        Task.WhenAll(
+            servers.Select(async server =>
+            {
+                var names = FindMembers(await LookUpAsync($"tcp://{server.Address}"), servers.Count);
+                return new DcsVoter(server.Address, server.IsHealthy, names) { CheckedAt = now };
+            })
+        );
+
+    private string[]? FindMembers(IPAddress[] server, int serverCount)
+    {
+        string[] names = [.. from member in members where member.Addresses.Intersect(server).Any() select member.Name];
+
+        // In a trial on one machine, the members fail separately. One server serves them all, but each of several
+        // may be meant to fail with a member.
+        if (names.Length > 1 && names.Length == members.Length)
+        {
+            return serverCount == 1 ? [] : null;
+        }
+
+        if (names.Length > 0)
+        {
+            return names;
+        }
+
+        // A loopback address may belong to a proxy.
+        if (server.All(IPAddress.IsLoopback) || members.Any(member => member.Addresses.Length == 0))
+        {
+            return null;
+        }
+
+        try
+        {
+            // The DCS may use another network than PostgreSQL, which only the member on that host can see.
+            var local = NetworkInterface
+                .GetAllNetworkInterfaces()
+                .SelectMany(link => link.GetIPProperties().UnicastAddresses);
+            return local.Any(own => server.Contains(own.Address)) ? [self.Value] : [];
+        }
+        catch (NetworkInformationException)
+        {
+            return null;
+        }
+    }
+
+    private static async Task<IPAddress[]> LookUpAsync(params string?[] urls)
+    {
+        var lookups = await Task.WhenAll(
+            from text in urls
+            let host = Uri.TryCreate(text, UriKind.Absolute, out var url) ? url.IdnHost : ""
+            where host.Length > 0
+            select HostResolver.Shared.ResolveAsync(host, LookupTimeout, CancellationToken.None)
+        );
+        return [.. lookups.SelectMany(lookup => lookup.Addresses)];
+    }
+}

@@ -1,0 +1,138 @@
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Options;
+using HaAgent.Features.Health.Scheduling;
+using HaAgent.Hosting.Events;
+using HaAgent.Hosting.Guarding;
+using HaAgent.Model.Events;
+using HaAgent.Model.Findings;
+using HaAgent.Platform.Network;
+
+namespace HaAgent.Features.Health.Checks;
+
+/// <summary>The checks of a member's settings and of the agent's own state. None of them uses the network.</summary>
+internal static class HostChecks
+{
+    /// <summary>How long a fence or a failover is reported.</summary>
+    private static readonly TimeSpan RecentEventAge = TimeSpan.FromMinutes(15);
+
+    public static IEnumerable<Finding> CheckApi(RestApiOptions api, AdviceCommands commands)
+    {
+        if (LoopbackHost.Matches(api.ListenHost))
+        {
+            yield return FindingCatalog.ApiOpen.Ok("the REST API listens only on loopback");
+            yield break;
+        }
+
+        yield return api.IsProtected
+            ? FindingCatalog.ApiOpen.Ok("the REST API restricts changes")
+            : FindingCatalog.ApiOpen.Warning(
+                "any client of the REST API can switch over, restart or reconfigure the cluster",
+                "Set restapi.authentication, restapi.verify_client or restapi.allowlist, and reload the member.",
+                commands.Reload()
+            );
+        if (api.Tls is null)
+        {
+            yield return FindingCatalog.ApiNoTls.Warning(
+                "the REST API does not use TLS",
+                "Set restapi.certfile and restapi.keyfile, and reload the member.",
+                commands.Reload()
+            );
+        }
+    }
+
+    /// <remarks>The HA loop reports a missing guard and a required watchdog, because they prevent leading.</remarks>
+    public static IEnumerable<Finding> CheckFencing(JsonObject root, bool isGuardOff, string? deviceError)
+    {
+        var watchdog = WatchdogOptions.Read(root);
+        if (isGuardOff && (watchdog.Mode == WatchdogMode.Off || deviceError is not null))
+        {
+            yield return FindingCatalog.GuardOff.Warning(
+                "haagent.guard is off and no watchdog is in use, so a primary stays writable if its agent hangs",
+                "Remove haagent.guard from the configuration, and restart the agent.",
+                AdviceCommands.ShowAgentStatus()
+            );
+        }
+
+        if (root["watchdog"] is not null && watchdog.Mode == WatchdogMode.Automatic && deviceError is not null)
+        {
+            yield return FindingCatalog.WatchdogUnused.Warning(
+                "watchdog.mode is automatic, but the device is unusable",
+                deviceError,
+                "Load a watchdog driver and let the agent's user write to the device, or set watchdog.mode to off.",
+                AdviceCommands.ShowWatchdogDevice(watchdog.Device)
+            );
+        }
+    }
+
+    public static IEnumerable<Finding> CheckRewind(CheckContext context)
+    {
+        if (context.Status.Settings is { UsePgRewind: false, RemoveDataDirectoryOnDivergedTimelines: false })
+        {
+            yield return FindingCatalog.RewindUnusable.Warning(
+                "use_pg_rewind is off, so a former primary that has diverged does not rejoin by itself",
+                "Turn it on.",
+                context.Commands.SetSetting("postgresql.use_pg_rewind", "true")
+            );
+        }
+    }
+
+    public static IEnumerable<Finding> CheckReload(string? error, AdviceCommands commands)
+    {
+        if (error is not null)
+        {
+            yield return FindingCatalog
+                .ReloadRejected.Warning(
+                    "the agent has rejected its changed configuration file",
+                    "the previous settings stay in force",
+                    "Correct the file before the agent's next start, and reload the member.",
+                    commands.Reload()
+                )
+                .WithDetail(error);
+        }
+    }
+
+    public static IEnumerable<Finding> CheckJournal(string? fault)
+    {
+        if (fault is not null)
+        {
+            yield return FindingCatalog
+                .EventJournal.Warning(
+                    "the file of the event journal has a fault",
+                    "Check the file's disk and permissions. After a corruption, restart the agent to clear this warning.",
+                    AdviceCommands.ShowAgentLog()
+                )
+                .WithDetail(fault);
+        }
+    }
+
+    /// <summary>Reports each time that this member was fenced or took over after a failure, the latest first.</summary>
+    public static IEnumerable<Finding> CheckRecentEvents(
+        EventJournal journal,
+        CheckContext context,
+        DateTimeOffset now
+    ) =>
+        from entry in journal.ReadInterruptions(since: now - RecentEventAge)
+        where entry.Member == context.Status.Name.Value
+        orderby entry.Time descending
+        let kind = entry.Kind == EventKinds.Fence ? FindingCatalog.RecentFence : FindingCatalog.RecentFailover
+        let finding = kind.Warning(
+            entry.Message,
+            $"{Quantities.FormatSeconds(Math.Ceiling((now - entry.Time).TotalSeconds))} ago",
+            "Writes were interrupted. Remove the cause, so that it does not happen again.",
+            context.Commands.Events()
+        )
+        select finding with
+        {
+            Peer = entry.PreviousLeader,
+            IsPast = true,
+        };
+
+    public static IEnumerable<Finding> CheckDns() =>
+        HostResolver.Shared.Problems.Select(problem =>
+            FindingCatalog.DnsLookup.Warning(
+                problem,
+                "Check the host name and the name servers.",
+                AdviceCommands.ShowNameServers()
+            )
+        );
+}

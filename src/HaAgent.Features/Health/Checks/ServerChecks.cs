@@ -1,0 +1,108 @@
+using HaAgent.Configuration.Options;
+using HaAgent.Features.Health.Scheduling;
+using HaAgent.Features.Health.Server;
+using HaAgent.Features.Routing.PgBouncer;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Postgres;
+using HaAgent.Postgres.Configuration.Settings;
+
+namespace HaAgent.Features.Health.Checks;
+
+/// <summary>The checks of the local server and of its log.</summary>
+internal sealed class ServerChecks(LocalPostgresServer postgres)
+{
+    private readonly LogChecks _log = new PostgresDoctor(postgres.Context).Log;
+    private readonly ServerChecker _checker = new PostgresDoctor(postgres.Context).Checker;
+
+    public NodeCheck[] All =>
+        [
+            new("PostgreSQL's log", Question.Writes, CheckSchedule.Continuous, context =>
+                Task.FromResult(ReadLog(context))
+            ),
+            new("the sessions", Question.Writes, CheckSchedule.Continuous, context =>
+                _checker.CheckSessionsAsync(Describe(context), () => CountLoggedErrors(context))
+            )
+            {
+                AppliesTo = _ => postgres.Latest.InRecovery == false,
+            },
+            new("a new login", Question.Writes, CheckSchedule.Login, LogInAsync)
+            {
+                AppliesTo = context => IsUp(context) && context.IsLeader,
+            },
+            new("a new login", Question.Failover, CheckSchedule.Rare, LogInAsync)
+            {
+                AppliesTo = context => IsUp(context) && !context.IsLeader,
+            },
+            new("the limits, slots and archive", Question.Writes, CheckSchedule.Periodic, CheckActivityAsync)
+            {
+                AppliesTo = context => context.IsLeader,
+            },
+            new("the limits and slots", Question.Failover, CheckSchedule.OnChange, CheckActivityAsync)
+            {
+                AppliesTo = context => !context.IsLeader,
+            },
+            new("PostgreSQL's configuration files", Question.Security, CheckSchedule.Rare, context =>
+                _checker.CheckFilesAsync(Describe(context))
+            )
+            {
+                FindsStartFaults = true,
+            },
+        ];
+
+    private bool IsUp(CheckContext context) =>
+        postgres.Latest.IsRunning && context.Status.State == PostgresState.Running;
+
+    private IEnumerable<Finding> ReadLog(CheckContext context)
+    {
+        var shouldStream = context.Status.Upstream is { HasAddress: true };
+        var startError = context.Status.View?.State.Server.LastStartFailure?.Detail;
+
+        // The check of the sessions also reads the log, and checks run concurrently.
+        lock (_log)
+        {
+            return [.. _log.Run(Describe(context), shouldStream, startError)];
+        }
+    }
+
+    private long CountLoggedErrors(CheckContext context)
+    {
+        ReadLog(context);
+        return _log.ErrorCount;
+    }
+
+    /// <remarks>On a replica, only a failed login is reported.</remarks>
+    private async Task<IEnumerable<Finding>> LogInAsync(CheckContext context) =>
+        await new PostgresDoctor(postgres.Context).Logins.CheckLocalAsync() is { } finding
+        && (context.IsLeader || finding.IsFault)
+            ? [finding.ForRole(context.IsLeader)]
+            : [];
+
+    private async Task<IEnumerable<Finding>> CheckActivityAsync(CheckContext context) =>
+        (await _checker.CheckActivityAsync(Describe(context))).Select(AddArchiveError);
+
+    private Finding AddArchiveError(Finding finding) =>
+        finding.IsFault && finding.Kind == FindingCatalog.ArchiveFailing
+            ? finding.WithDetail(_log.ArchiveError)
+            : finding;
+
+    private CheckedMember Describe(CheckContext context) =>
+        new(context.Commands, postgres.Configuration, context.IsLeader)
+        {
+            NoFailover = context.Status.Settings.Tags.NoFailover,
+            IsInStandbyCluster = context.Status.Settings.Standby is not null,
+            HasProxies =
+                PostgresSchema.ProxyAddress.ReadOrDefault(context.Options.Local.Root) is not null
+                || ClientAddressSchema.Addresses.ReadOrDefault(context.Options.Local.Root) is not null
+                || context.Options.Features.Find<PgBouncerOptions>() is not null
+                || context.Options.Features.Find<HaProxyOptions>()
+                    is { Sockets.IsEmpty: false }
+                        or { AgentCheckPort: not null },
+            Faults = context.Faults,
+            RecurringError = _log.RecurringError,
+            Members = context.Status.LastCluster?.Members ?? [],
+            PendingRestart = context.Status.PendingRestart.Select(parameter => parameter.Name),
+            OversizedSlot = context.Status.View?.State.Housekeeping.OversizedSlot,
+        };
+}

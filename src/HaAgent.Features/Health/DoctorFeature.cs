@@ -1,0 +1,19 @@
+using HaAgent.Hosting.Extensibility;
+using HaAgent.Hosting.Rest.Endpoints;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace HaAgent.Features.Health;
+
+/// <summary>The endpoints for <c>haagentctl doctor</c>; see docs/operate/doctor.md.</summary>
+internal sealed class DoctorFeature : IAgentFeature
+{
+    public void AddServices(IServiceCollection services, FeatureContext agent)
+    {
+        services.AddSingleton<NodeDoctor>();
+        services.AddSingleton<IRestEndpoints>(provider => new DoctorEndpoints(
+            provider.GetRequiredService<NodeDoctor>(),
+            agent.Status,
+            agent.Clock
+        ));
+    }
+}

@@ -1,0 +1,116 @@
+using HaAgent.Hosting.Extensibility;
+using HaAgent.Hosting.Rest.PeerClient;
+using HaAgent.Model.Findings;
+using HaAgent.Runtime.Status;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Features.Health.Scheduling;
+
+/// <summary>
+/// Runs the checks in the background, logs the findings that last, and passes them to the HA loop, which reports them
+/// in the member key, the metrics and the events.
+/// </summary>
+internal sealed partial class FindingPublisher(FeatureContext agent, CheckRunner checks, HttpPeerClient peers)
+    : BackgroundService
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
+
+    /// <summary>A new finding must still be there after this time, which a switchover or a restart is not.</summary>
+    private static readonly TimeSpan ConfirmationDelay = TimeSpan.FromSeconds(6);
+
+    /// <summary>The findings of the HA loop that, if critical, mean that a protective wait blocks all writes.</summary>
+    private static readonly FindingKind[] ProtectiveWaits =
+    [
+        FindingCatalog.ElectionBlocked,
+        FindingCatalog.NewerHistory,
+        FindingCatalog.DataUnusable,
+        FindingCatalog.WalNotSaved,
+    ];
+
+    private readonly ILogger _logger = agent.Log.CreateLogger("HaAgent.Findings");
+    private readonly ScheduledCheck _clusterCheck = new(ClusterCheck.Create(peers, agent.Clock), agent.Clock);
+    private List<Finding> _previous = [];
+    private List<Finding> _loggedWaits = [];
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        while (!stoppingToken.IsCancellationRequested)
+        {
+            try
+            {
+                var hasNewFinding = _previous.Count > agent.Status.CheckFindings.Count;
+                await Task.Delay(hasNewFinding ? ConfirmationDelay : Interval, agent.Clock, stoppingToken);
+                await PublishAsync().WaitAsync(stoppingToken);
+            }
+            catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
+            {
+                return;
+            }
+            catch (Exception e) when (e is not OutOfMemoryException)
+            {
+                LogInternalError(_logger, e); // An exception would stop the host, and with it PostgreSQL.
+            }
+        }
+    }
+
+    private async Task PublishAsync()
+    {
+        await checks.RunDueAsync(isRead: false);
+        if (checks.CreateContext() is not { Status: var status } context)
+        {
+            return;
+        }
+
+        LogBlockingWaits(status);
+        var isReporter = ClusterCheck.IsReporter(context);
+        var situation = isReporter ? checks.DescribeSituation(context) + ClusterCheck.DescribeReplication(context) : "";
+        await _clusterCheck.RunIfDueAsync(context, situation);
+        var findings = checks
+            .GetFindings()
+            .Where(finding => isReporter || finding.Member == status.Name.Value)
+            .Concat(_clusterCheck.GetFindings(context));
+        var current = findings
+            .Where(finding =>
+                finding.Severity >= Severity.Warning && !status.Settings.SilencedFindings.Contains(finding.Id)
+            )
+            .OrderByDescending(finding => finding.Severity)
+            .ExceptBy(status.Findings.Select(GetKey), GetKey)
+            .Select(finding => finding with { Detail = null })
+            .ToList();
+        var lasting = current.IntersectBy(_previous.Select(GetKey), GetKey).ToList();
+        foreach (var finding in lasting.ExceptBy(agent.Status.CheckFindings.Select(GetKey), GetKey))
+        {
+            var printable = finding.ToPrintable();
+            LogFinding(_logger, printable, printable.Advice, printable.Command);
+        }
+
+        (_previous, agent.Status.CheckFindings) = (current, lasting);
+    }
+
+    /// <summary>The HA loop logs why it waits, but not the command that ends the wait.</summary>
+    private void LogBlockingWaits(NodeStatus status)
+    {
+        var waits = status
+            .Reported.Where(finding => finding.Severity == Severity.Critical && ProtectiveWaits.Contains(finding.Kind))
+            .ToList();
+        foreach (var finding in waits.ExceptBy(_loggedWaits.Select(GetKey), GetKey))
+        {
+            LogFinding(_logger, finding, finding.Advice, finding.Command);
+        }
+
+        _loggedWaits = waits;
+    }
+
+    private static (string, string?) GetKey(Finding finding) => finding.Key;
+
+    [LoggerMessage(
+        EventId = 7700,
+        Level = LogLevel.Warning,
+        Message = "Finding {Finding}. {Advice} Command: {Command}"
+    )]
+    private static partial void LogFinding(ILogger logger, Finding finding, string? advice, string? command);
+
+    [LoggerMessage(EventId = 7701, Level = LogLevel.Error, Message = "The findings could not be published")]
+    private static partial void LogInternalError(ILogger logger, Exception exception);
+}

@@ -1,0 +1,94 @@
+using HaAgent.Hosting.Options;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
+using HaAgent.Runtime.Status;
+
+namespace HaAgent.Features.Health.Scheduling;
+
+/// <summary>A check that a member runs on itself. A feature registers it as a service.</summary>
+/// <param name="Subject">What is examined, such as <c>the disks</c>.</param>
+/// <param name="Question">The question that remains open if the check throws or hangs.</param>
+/// <param name="RunAsync">
+/// Changes nothing, and ends within 7 s. Calls do not overlap. The runner sets <see cref="Finding.Member"/>.
+/// </param>
+internal sealed record NodeCheck(
+    string Subject,
+    Question Question,
+    CheckSchedule Schedule,
+    Func<CheckContext, Task<IEnumerable<Finding>>> RunAsync
+)
+{
+    /// <summary>Whether there is anything to check, for example because the feature is configured.</summary>
+    public Func<CheckContext, bool> AppliesTo { get; init; } = _ => true;
+
+    /// <summary>
+    /// Whether the check may block on a disk before its first <c>await</c>. It then starts on a thread of its own.
+    /// </summary>
+    public bool MayBlock { get; init; } = true;
+
+    /// <summary>Whether the check finds faults with which PostgreSQL would not start. A rollout runs it.</summary>
+    public bool FindsStartFaults { get; init; }
+}
+
+/// <summary>How old the result of a check may be. <c>haagentctl doctor</c> runs every check regardless.</summary>
+/// <param name="AtRest">While nothing changes and the check finds no fault.</param>
+/// <param name="WhenRead">When a person looks at the findings, with <c>haagentctl why</c> or the web page.</param>
+/// <param name="AfterFault">While the check finds a fault.</param>
+/// <param name="AfterChange">After the cluster has changed, or another check has found a fault.</param>
+internal sealed record CheckSchedule(TimeSpan AtRest, TimeSpan WhenRead, TimeSpan AfterFault, TimeSpan AfterChange)
+{
+    /// <summary>A cheap measurement of an outcome, which runs in every round.</summary>
+    public static readonly CheckSchedule Continuous = FromSeconds(
+        atRest: 5,
+        whenRead: 2,
+        afterFault: 5,
+        afterChange: 0
+    );
+
+    /// <summary>A measurement that needs a login, which audit logs record.</summary>
+    public static readonly CheckSchedule Login = FromSeconds(atRest: 55, whenRead: 10, afterFault: 5, afterChange: 5);
+
+    /// <summary>A check for conditions that develop slowly, or that explain a bad outcome.</summary>
+    public static readonly CheckSchedule Periodic = FromSeconds(atRest: 55, whenRead: 2, afterFault: 5, afterChange: 0);
+
+    /// <summary>Like <see cref="Periodic"/>, for conditions that normally come with a change of the cluster.</summary>
+    public static readonly CheckSchedule OnChange = Periodic with { AtRest = TimeSpan.FromMinutes(5) };
+
+    /// <summary>An expensive search for causes, which may log in to other servers.</summary>
+    public static readonly CheckSchedule Rare = FromSeconds(atRest: 600, whenRead: 600, afterFault: 30, afterChange: 5);
+
+    /// <summary>Like <see cref="Rare"/>, for an input of the failover forecast.</summary>
+    public static readonly CheckSchedule RareUnlessRead = Rare with { WhenRead = TimeSpan.FromSeconds(10) };
+
+    public bool IsRare => AtRest >= Rare.AtRest;
+
+    private static CheckSchedule FromSeconds(int atRest, int whenRead, int afterFault, int afterChange) =>
+        new(
+            TimeSpan.FromSeconds(atRest),
+            TimeSpan.FromSeconds(whenRead),
+            TimeSpan.FromSeconds(afterFault),
+            TimeSpan.FromSeconds(afterChange)
+        );
+}
+
+/// <summary>The input of a <see cref="NodeCheck"/>.</summary>
+/// <param name="Options">The local configuration as of the last reload.</param>
+internal sealed record CheckContext(NodeStatus Status, AgentOptions Options)
+{
+    /// <inheritdoc cref="ServingLeader.Current"/>
+    public Member? ServingLeader { get; init; }
+
+    /// <summary>The members that this agent has seen, including those whose keys have expired since.</summary>
+    public IEnumerable<Member> KnownMembers { get; init; } = [];
+
+    /// <summary>The faults that the HA loop and the last runs of the frequent checks have found.</summary>
+    public IReadOnlyList<Finding> Faults { get; init; } = [];
+
+    /// <summary>Whether the routes of the applications should lead to this member now.</summary>
+    public bool IsServing => ServingLeader?.Name == Status.Name;
+
+    public AdviceCommands Commands => new(Status.Scope, Status.Name);
+
+    /// <summary>Whether the last DCS snapshot names this member as the leader.</summary>
+    public bool IsLeader => Status.LastCluster?.LeaderName == Status.Name;
+}

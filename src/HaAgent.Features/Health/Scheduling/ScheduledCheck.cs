@@ -1,0 +1,96 @@
+using HaAgent.Model.Findings;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Features.Health.Scheduling;
+
+/// <summary>Decides when one check is due, and keeps its last findings. Thread-safe.</summary>
+internal sealed class ScheduledCheck(NodeCheck check, TimeProvider clock)
+{
+    /// <summary>
+    /// How soon a new fault is checked again, so that a second run confirms it before it is reported.
+    /// </summary>
+    private static readonly TimeSpan ConfirmationInterval = TimeSpan.FromSeconds(5);
+
+    private readonly Lock _lock = new();
+    private readonly BlockingProbe<Finding[]> _probe = new(clock, check.MayBlock);
+    private Task _run = Task.CompletedTask;
+    private (Instant At, string Situation)? _lastStart;
+    private volatile Finding[]? _findings;
+
+    private volatile bool _hasNewFault;
+
+    public CheckSchedule Schedule => check.Schedule;
+
+    public bool FindsStartFaults => check.FindsStartFaults;
+
+    public bool HasResult => _findings is not null;
+
+    public IEnumerable<Finding> GetFindings(CheckContext context) =>
+        check.AppliesTo(context) ? _findings ?? [ReportGap(context, "its first run has not finished")] : [];
+
+    /// <summary>Starts the check if it is due. Returns the run that is in progress, which never throws.</summary>
+    /// <param name="situation">A text that changes whenever the last findings may have become outdated.</param>
+    /// <param name="isRead">Whether a person is waiting for the findings.</param>
+    public Task RunIfDueAsync(CheckContext context, string situation, bool isRead = false)
+    {
+        lock (_lock)
+        {
+            var isDue =
+                _lastStart is not { } last || IsDue(Instant.Now(clock) - last.At, last.Situation != situation, isRead);
+            return isDue || !check.AppliesTo(context) ? StartUnlessRunning(context, situation) : _run;
+        }
+    }
+
+    /// <summary>Waits for a run that starts after this call.</summary>
+    public async Task RunAgainAsync(CheckContext context, string situation)
+    {
+        await _run;
+        await StartUnlessRunning(context, situation);
+    }
+
+    private bool IsDue(TimeSpan age, bool hasChanged, bool isRead)
+    {
+        var hasFault = _findings?.Any(finding => finding.IsFault || finding.Severity == Severity.Unknown) == true;
+        return age >= (isRead ? Schedule.WhenRead : Schedule.AtRest)
+            || (hasChanged && age >= Schedule.AfterChange)
+            || (hasFault && age >= (_hasNewFault ? ConfirmationInterval : Schedule.AfterFault));
+    }
+
+    private Task StartUnlessRunning(CheckContext context, string situation)
+    {
+        lock (_lock)
+        {
+            if (!check.AppliesTo(context))
+            {
+                // The last findings will be outdated when the check applies again, as after two switchovers.
+                (_lastStart, _findings) = (null, null);
+            }
+            else if (_run.IsCompleted)
+            {
+                _lastStart = (Instant.Now(clock), situation);
+                _run = RunAsync(context);
+            }
+
+            return _run;
+        }
+    }
+
+    private async Task RunAsync(CheckContext context)
+    {
+        var (findings, error) = await _probe.RunAsync(async () => [.. await check.RunAsync(context)]);
+        var known = (_findings ?? []).Select(finding => finding.Key).ToList();
+        _hasNewFault = findings?.Any(finding => finding.IsFault && !known.Contains(finding.Key)) == true;
+        _findings = findings ?? [ReportGap(context, "the check has failed or hangs").WithDetail(error)];
+    }
+
+    private Finding ReportGap(CheckContext context, string evidence) =>
+        FindingCatalog.NotChecked.Unknown(
+            $"{check.Subject} could not be checked",
+            evidence,
+            "If this lasts, look for errors in the log.",
+            AdviceCommands.ShowAgentLog()
+        ) with
+        {
+            Question = check.Question == Question.Writes && !context.IsLeader ? Question.Failover : check.Question,
+        };
+}

@@ -1,0 +1,161 @@
+using System.IO.Enumeration;
+using HaAgent.Model.Findings;
+using HaAgent.Platform.FileSystem;
+using HaAgent.Platform.Linux;
+using HaAgent.Postgres.Provisioning.Directories;
+using HaAgent.Postgres.Server.Monitoring;
+using static HaAgent.Model.Findings.Quantities;
+
+namespace HaAgent.Features.Health.Server;
+
+/// <summary>Checks the file systems of the local server, which need not be running. Calls must not overlap.</summary>
+public sealed class DiskChecks
+{
+    private const long Gibibyte = 1 << 30;
+    private const long ThreeWalSegments = 48 << 20;
+    private const int MinInodes = 10;
+    private const int MaxCountedFiles = 100_000;
+    private const string SpaceAdvice = "Free or add space. Never delete files in pg_wal.";
+
+    private static readonly EnumerationOptions WithoutLinks = new()
+    {
+        RecurseSubdirectories = true,
+        AttributesToSkip = FileAttributes.ReparsePoint,
+    };
+
+    private readonly ServerContext _context;
+
+    /// <summary>Adding up the files is expensive, so it is repeated only when the used percentage changes.</summary>
+    private readonly Dictionary<ulong, (long Percent, string Text)> _contentsByDevice = [];
+
+    internal DiskChecks(ServerContext context) => _context = context;
+
+    /// <summary>Returns the findings as they apply to a leader. May block on a disk.</summary>
+    public IEnumerable<Finding> Run()
+    {
+        var areas = FindAreas();
+        return areas
+            .DistinctBy(area => area.Device)
+            .SelectMany(area =>
+                Libc.statvfs(area.Path, out var disk) == 0
+                    ? Judge(area.Path, disk, () => DescribeContents(area.Device, disk, areas))
+                    : []
+            )
+            .Concat(KeptCopy.FindAll(_context.DataDirectory).Select(DescribeKeptCopy));
+    }
+
+    private static Finding DescribeKeptCopy(KeptCopy copy) =>
+        FindingCatalog.OldDataKept.Warning(
+            "the data from before a rebuild is kept",
+            string.Join(", ", copy.Linked.Prepend(copy.Location)),
+            "The agent deletes it when its replacement streams. Otherwise delete it when you no longer need it.",
+            AdviceCommands.ShowDisk(copy.Location)
+        );
+
+    internal static IEnumerable<Finding> Judge(string path, StatVfsBuffer disk, Func<string> describeContents)
+    {
+        var (subject, command) = ($"the file system of {path}", AdviceCommands.ShowDisk(path));
+        if ((disk.Flags & Libc.ST_RDONLY) != 0)
+        {
+            yield return FindingCatalog.DiskReadOnly.Critical(
+                $"{subject} is mounted read-only",
+                "Look for I/O errors in the kernel's log. Repair the file system, and mount it again.",
+                command
+            );
+        }
+
+        // The blocks that are reserved for root do not count. Some file systems report no size or no inodes.
+        var free = disk.AvailableBlocks * disk.BlockSize;
+        var total = GetUsedBytes(disk) + free;
+        var isFull = total > 0 && free < ThreeWalSegments;
+        if (isFull || free < Math.Min(total / 10, 100 * Gibibyte))
+        {
+            yield return FindingCatalog.DiskSpace.Create(
+                isFull || free < Math.Min(total / 20, 20 * Gibibyte) ? Severity.Critical : Severity.Warning,
+                $"{subject} is {(isFull ? "full" : "nearly full")}",
+                $"{FormatBytes(free)} of {FormatBytes(total)} are free; {describeContents()}",
+                SpaceAdvice,
+                command
+            );
+        }
+
+        if (disk.AvailableInodes < disk.Inodes / 20)
+        {
+            isFull |= disk.AvailableInodes < MinInodes;
+            yield return FindingCatalog.DiskInodes.Warning(
+                $"{subject} is running out of inodes",
+                $"{disk.AvailableInodes} of {disk.Inodes} are free",
+                "Find the directory that has very many files with du --inodes.",
+                command
+            );
+        }
+
+        if (isFull)
+        {
+            yield return FindingCatalog.DiskFull.Critical(
+                "PostgreSQL lacks room for new files",
+                path,
+                SpaceAdvice,
+                command
+            );
+        }
+    }
+
+    private static long GetUsedBytes(StatVfsBuffer disk) => (disk.Blocks - disk.FreeBlocks) * disk.BlockSize;
+
+    private List<StorageArea> FindAreas()
+    {
+        var tablespaces = new DirectoryInfo(Path.Combine(_context.DataDirectory, "pg_tblspc"));
+        (string Name, string Path)[] candidates =
+        [
+            ("other files in the data directory", UnixFileSystem.FindNearestExistingDirectory(_context.DataDirectory)),
+            ("pg_wal", "pg_wal"),
+            ("tables and indexes", "base"),
+            ("temporary files of queries", "base/pgsql_tmp"),
+            ("spill files of logical slots", "pg_replslot"),
+            ("PostgreSQL's logs", Path.GetDirectoryName(_context.FindCollectorLog(anyFormat: true)) ?? "log"),
+            .. (tablespaces.Exists ? tablespaces.GetDirectories() : []).Select(link => ("a tablespace", link.FullName)),
+        ];
+        var areas =
+            from candidate in candidates
+            let path = UnixFileSystem.GetRealPath(Path.Combine(_context.DataDirectory, candidate.Path))
+            where path is not null
+            select new StorageArea(candidate.Name, path, UnixFileSystem.GetIdentity(path).Device);
+        return [.. areas.DistinctBy(area => area.Path)];
+    }
+
+    private string DescribeContents(ulong device, StatVfsBuffer disk, List<StorageArea> areas)
+    {
+        var percent = 100 * disk.FreeBlocks / disk.Blocks;
+        if (_contentsByDevice.TryGetValue(device, out var last) && last.Percent == percent)
+        {
+            return last.Text;
+        }
+
+        var parts = areas
+            .FindAll(area => area.Device == device)
+            .ConvertAll(area => (area.Name, Bytes: Measure(area, areas)));
+        var rest = parts
+            .Where(part => part.Bytes is null)
+            .Select(part => part.Name)
+            .Append("files outside the data directory");
+        parts.Add((string.Join(" or ", rest), GetUsedBytes(disk) - parts.Sum(part => part.Bytes)));
+        var largest = parts.Where(part => part.Bytes > 0).OrderByDescending(part => part.Bytes).Take(3);
+        var text = string.Join(", ", largest.Select(part => $"{FormatBytes(part.Bytes ?? 0)} in {part.Name}"));
+        _contentsByDevice[device] = (percent, text);
+        return text;
+    }
+
+    /// <summary>Returns the size of an area without the areas within it; null if it has too many files.</summary>
+    private static long? Measure(StorageArea area, List<StorageArea> areas)
+    {
+        var paths = areas.ConvertAll(other => other.Path);
+        var files = new FileSystemEnumerable<long>(area.Path, (ref entry) => entry.Length, WithoutLinks)
+        {
+            ShouldRecursePredicate = (ref entry) => !paths.Contains(entry.ToFullPath()),
+        };
+        return files.Take(MaxCountedFiles).ToList() is { Count: < MaxCountedFiles } sizes ? sizes.Sum() : null;
+    }
+
+    private sealed record StorageArea(string Name, string Path, ulong Device);
+}

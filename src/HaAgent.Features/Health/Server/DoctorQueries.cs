@@ -1,0 +1,55 @@
+using HaAgent.Model.Diagnosis;
+using HaAgent.Postgres.Configuration.Settings;
+using HaAgent.Postgres.Connections.Sql;
+
+namespace HaAgent.Features.Health.Server;
+
+/// <summary>The queries of <c>haagentctl doctor</c>. They also work on a replication connection.</summary>
+internal static class DoctorQueries
+{
+    /// <summary>
+    /// The agent's session overrides some parameters, such as <c>statement_timeout</c>. Their values for other sessions
+    /// are taken from the configuration files.
+    /// </summary>
+    private const string Parameters = """
+        SELECT lower(name),
+               CASE WHEN source = 'client' THEN f.setting
+                    WHEN source IN ('configuration file', 'command line') AND s.setting IS DISTINCT FROM boot_val
+                    THEN current_setting(name) END
+          FROM pg_settings s
+          LEFT JOIN (SELECT DISTINCT ON (lower(name)) lower(name) AS key, setting
+                       FROM pg_file_settings ORDER BY lower(name), seqno DESC) f ON f.key = lower(name)
+         WHERE source <> 'default'
+         ORDER BY 1
+        """;
+
+    public static async Task<ComparedParameters> ReadParametersAsync(
+        SqlSession session,
+        PostgresEffectiveConfiguration configuration
+    )
+    {
+        var redactor = new SecretRedactor();
+        var values =
+            from row in await session.QueryAsync(Parameters)
+            where row[1] is string
+            select new ParameterSetting((string)row[0]!, redactor.MaskParameter((string)row[0]!, (string)row[1]!));
+        var sized = configuration.Local.Tuning is null ? [] : Tuning.SizedParameters;
+        return new([.. values], [.. FindRoleParameters(configuration), .. sized]);
+    }
+
+    private static string[] FindRoleParameters(PostgresEffectiveConfiguration configuration)
+    {
+        var replica = configuration.GetParameters(isPrimary: false);
+        return
+        [
+            .. new[]
+            {
+                configuration.GetParameters(isPrimary: true),
+                configuration.GetParameters(isPrimary: false, isStandbyLeader: true),
+            }
+                .SelectMany(other => other.Except(replica).Concat(replica.Except(other)))
+                .Select(pair => pair.Key.ToLowerInvariant())
+                .Distinct(),
+        ];
+    }
+}

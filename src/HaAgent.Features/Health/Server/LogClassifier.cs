@@ -1,0 +1,169 @@
+using System.Text.RegularExpressions;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
+using HaAgent.Postgres.Connections.Sql;
+
+namespace HaAgent.Features.Health.Server;
+
+/// <summary>Turns the recent messages of the server into findings. Not thread-safe.</summary>
+internal sealed partial class LogClassifier(LogRule[] rules)
+{
+    private const int MinRepetitions = 5;
+    private const int MaxMessageLength = 400;
+
+    private static readonly TimeSpan RepetitionWindow = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan SingleMessageLifetime = TimeSpan.FromMinutes(5);
+
+    /// <summary>
+    /// How long each recent crash counts as a current fault, so that a series of crashes remains one.
+    /// </summary>
+    private static readonly TimeSpan CrashRecoveryTime = TimeSpan.FromSeconds(30);
+
+    private readonly List<(LogRule Rule, Instant At, string Text)> _matches = [];
+
+    /// <summary>The output of a command, or an unclassified error, that directly precedes the next message.</summary>
+    private string? _precedingText;
+
+    /// <summary>The last unclassified error, and how often in a row it has occurred.</summary>
+    private (string? Text, int Count, Instant At) _otherError;
+
+    /// <summary>An unclassified error that keeps recurring, or null. It is a fault only if commits stop too.</summary>
+    public string? RecurringError { get; private set; }
+
+    /// <summary>The number of recurring client errors so far. It grows while clients keep failing.</summary>
+    public long ErrorCount { get; private set; }
+
+    /// <summary>The last failure of <c>archive_command</c>, with its output; null if none was seen.</summary>
+    public string? ArchiveError { get; private set; }
+
+    /// <param name="lines">The lines that were appended since the last call.</param>
+    /// <param name="conditions">The conditions that hold now. Matches of other conditions are forgotten.</param>
+    public void Add(IEnumerable<string> lines, IReadOnlyCollection<LogCondition> conditions, Instant now)
+    {
+        _matches.RemoveAll(match =>
+            !conditions.Contains(match.Rule.Condition) || now >= match.At + GetLifetime(match.Rule)
+        );
+        foreach (var line in lines.Where(line => line is [not '\t', ..]))
+        {
+            if (FindMessage(line) is not { } message)
+            {
+                _precedingText = Remark().IsMatch(line)
+                    ? _precedingText
+                    : PrintableText.Excerpt(line.Trim(), MaxMessageLength);
+            }
+            else if (Relevant().IsMatch(message) && !IsOwnPing(message))
+            {
+                AddMessage(message, conditions, now);
+            }
+        }
+
+        RecurringError =
+            _otherError.Count >= MinRepetitions && now < _otherError.At + MaxPause ? _otherError.Text : null;
+    }
+
+    public IEnumerable<Finding> GetFindings(AdviceCommands commands, Instant now)
+    {
+        var current =
+            from rule in rules
+            let matches = _matches.FindAll(match => match.Rule == rule)
+            where matches.Count >= GetMinCount(rule)
+            where rule.Condition == LogCondition.Once || now < matches[^1].At + MaxPause
+            select (Rule: rule, matches.Count, matches[^1].At, matches[^1].Text);
+
+        // A replica that cannot connect also logs the end of its own WAL, so only the first reason counts.
+        return from found in current.DistinctBy(found =>
+                found.Rule.Condition == LogCondition.NotStreaming ? null : found.Rule
+            )
+            let advice = found.Rule.Advise(commands)
+            let finding = found.Rule.Kind.Warning(
+                found.Rule.Cause,
+                $"log messages: {found.Count}, the latest about {(now - found.At).TotalSeconds:0} s ago",
+                advice.Advice,
+                advice.Command
+            )
+            select finding with
+            {
+                Detail = found.Text,
+                IsPast =
+                    found.Rule.Kind == FindingCatalog.ServerCrashed
+                    && now > found.At + (CrashRecoveryTime * found.Count),
+            };
+    }
+
+    /// <summary>Returns the severity and the message of a line as in a plain log, or null if it has none.</summary>
+    private static string? FindMessage(string line)
+    {
+        var match = Message().Match(line);
+        var quoted = match
+            .Groups["quoted"]
+            .Value.Replace("\"\"", "\"", StringComparison.Ordinal)
+            .Replace("\\\"", "\"", StringComparison.Ordinal);
+        return match.Success ? $"{match.Groups["severity"]}:  {match.Groups["plain"]}{quoted}" : null;
+    }
+
+    private void AddMessage(string message, IReadOnlyCollection<LogCondition> conditions, Instant now)
+    {
+        var text = PrintableText.Excerpt(message, MaxMessageLength);
+        var withOutput = _precedingText is null ? text : $"{_precedingText}; {text}";
+        _precedingText = null;
+        if (text.Contains(":  archive command ", StringComparison.Ordinal))
+        {
+            ArchiveError = withOutput;
+        }
+        else if (Array.Find(rules, rule => conditions.Contains(rule.Condition) && rule.Matches(message)) is { } rule)
+        {
+            var followsItsCause =
+                rule.Kind == FindingCatalog.ReplicationFailed || rule.Kind == FindingCatalog.WorkerFailing;
+            ErrorCount += rule.Condition == LogCondition.Repeated ? 1 : 0;
+            _matches.Add((rule, now, followsItsCause ? withOutput : text));
+        }
+        else if (text.StartsWith("ERROR:", StringComparison.Ordinal))
+        {
+            ErrorCount += text == _otherError.Text ? 1 : 0;
+            _precedingText = text;
+            _otherError = (text, text == _otherError.Text ? _otherError.Count + 1 : 1, now);
+        }
+    }
+
+    private static bool IsOwnPing(string message) =>
+        message.Contains($"database \"{ServerPing.Database}\"", StringComparison.Ordinal);
+
+    private static TimeSpan GetLifetime(LogRule rule) =>
+        rule.Condition == LogCondition.Once ? SingleMessageLifetime : RepetitionWindow;
+
+    private static int GetMinCount(LogRule rule) =>
+        rule.Condition switch
+        {
+            _ when rule.IsRateLimited => 1,
+            LogCondition.Repeated => MinRepetitions,
+            LogCondition.NotStreaming => 3, // A healthy standby logs some of these once when it reaches the end of WAL.
+            _ => 1,
+        };
+
+    /// <summary>Matches the formats stderr, with or without a SQLSTATE, csvlog and jsonlog.</summary>
+    [GeneratedRegex(
+        """
+            \b(?<severity>[A-Z]{3,9}[0-9]?):\s\s([0-9A-Z]{2}[0-9P][0-9A-Z]{2}:\s)?(?<plain>.*)
+            | ,(?<severity>[A-Z]{3,7}[0-9]?),[0-9A-Z]{5},"(?<quoted>([^"]|"")*)
+            | "error_severity":"(?<severity>\w+)",("state_code":"\w+",)?"message":"(?<quoted>([^"\\]|\\.)*)
+            """,
+        RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture
+    )]
+    private static partial Regex Message();
+
+    /// <summary>Matches the lines that a program such as pgBackRest prints after the cause of its failure.</summary>
+    [GeneratedRegex(@"\b(HINT|INFO):|\A\s*\z", RegexOptions.ExplicitCapture)]
+    private static partial Regex Remark();
+
+    /// <summary>Excludes statements, which can contain any text, and the messages of every start and stop.</summary>
+    [GeneratedRegex(
+        """
+            \A(LOG|ERROR|FATAL|PANIC):\s\s
+            (?!statement:|duration:|execute\s|AUDIT:|the\sdatabase\ssystem\sis|terminating\s(?!.*conflict))
+            """,
+        RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture
+    )]
+    private static partial Regex Relevant();
+}

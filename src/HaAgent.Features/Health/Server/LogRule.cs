@@ -1,0 +1,180 @@
+using HaAgent.Model.Findings;
+using static HaAgent.Model.Findings.FindingCatalog;
+
+namespace HaAgent.Features.Health.Server;
+
+/// <summary>When a message of the server counts. A client can forge one, but not the state of the server.</summary>
+internal enum LogCondition
+{
+    ServerDown,
+    NotStreaming,
+
+    /// <summary>One message counts for several minutes.</summary>
+    Once,
+
+    /// <summary>The message counts while it keeps recurring.</summary>
+    Repeated,
+}
+
+/// <summary>Classifies log messages. Only messages in English are recognized.</summary>
+/// <param name="Cause">The public text, which contains no part of the message.</param>
+/// <param name="Phrases">A message matches if it contains one of them, counting from its severity label.</param>
+internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string Cause, params string[] Phrases)
+{
+    /// <summary>The first match wins, so specific rules come before general ones.</summary>
+    public static readonly LogRule[] Server =
+    [
+        Stalled(WalRemoved, "the upstream server has removed WAL that this replica needs", "has already been removed"),
+        Stalled(WalMismatch, "the data belongs to another cluster", "system identifier differs"),
+        Stalled(ReplicationFailed, "the upstream server refuses to stream", "could not start WAL streaming"),
+        Stalled(ReplicationFailed, "the WAL receiver cannot connect", "could not connect to the primary server"),
+        Stalled(ReplicationFailed, "restore_command fails", "FATAL:  could not restore file"),
+        Stalled(WalMismatch, "the replica's history differs from the leader's", "forked off current", "not a child of"),
+        Stalled(
+            WalMismatch,
+            "the WAL does not continue the replica's data",
+            "incorrect prev-link",
+            "incorrect resource manager data checksum",
+            "invalid resource manager ID",
+            "invalid magic number",
+            "invalid contrecord length",
+            "contrecord is requested"
+        ),
+        Once(
+            DataCorrupt,
+            "PostgreSQL has found a corrupt or missing data file",
+            "ERROR:  invalid page in block",
+            "ERROR:  could not read block",
+            "ERROR:  could not open file \"base/",
+            "ERROR:  missing chunk number",
+            "ERROR:  could not access status of transaction",
+            "contains unexpected zero page"
+        ),
+        Once(ServerCrashed, "a server process was killed, as by the OOM killer", ") was terminated by signal 9"),
+        Once(ServerCrashed, "a server process has crashed", ") was terminated by signal", "PANIC:  "),
+        Repeated(LoginsRefused, "logins keep failing authentication", "authentication failed for user"),
+        Repeated(LoginsRefused, "pg_hba.conf keeps refusing logins", "no pg_hba.conf entry", "pg_hba.conf rejects"),
+        Repeated(
+            LoginsRefused,
+            "logins to a role or database keep being refused",
+            "FATAL:  role ",
+            "FATAL:  database ",
+            "FATAL:  permission denied",
+            "too many connections for"
+        ),
+        Repeated(LoginsRefused, "logins keep exceeding max_connections", "too many clients", "connection slots are"),
+        Repeated(
+            LoginsRefused,
+            "TLS handshakes keep failing",
+            "tlsv1 alert",
+            "sslv3 alert",
+            "certificate verify failed"
+        ),
+        Repeated(WritesRefused, "clients keep trying to write in read-only sessions", "in a read-only transaction"),
+        Repeated(
+            QueriesFailing,
+            "the server keeps running out of a resource",
+            "out of memory",
+            "out of shared memory",
+            "could not fork",
+            "Too many open files",
+            "No space left on device",
+            "temporary file size exceeds"
+        ),
+        Repeated(QueriesFailing, "connections keep being cut", "unexpected EOF on client", "connection to client lost"),
+        Repeated(QueriesFailing, "a published table has no replica identity", "does not have a replica identity"),
+        Repeated(
+            QueriesFailing,
+            "statements keep failing on the name of a table",
+            "ERROR:  relation ",
+            "ERROR:  no schema has been"
+        ),
+        Repeated(
+            QueriesFailing,
+            "prepared statements keep failing, as in transaction pooling",
+            "ERROR:  prepared statement "
+        ),
+        Repeated(QueriesFailing, "a sequence is exhausted", "nextval: reached"),
+        Repeated(QueriesFailing, "statements keep timing out", "due to statement timeout", "due to lock timeout"),
+        Repeated(QueriesFailing, "statements keep being denied", "ERROR:  permission denied", ": Permission denied"),
+        Repeated(WorkerFailing, "a background worker keeps failing", ") exited with exit code 1"),
+        Repeated(RecoveryConflicts, "WAL replay keeps canceling queries", "due to conflict with recovery"),
+        new(LogCondition.ServerDown, ServerError, "PostgreSQL has stopped with an error", "FATAL:  "),
+        Repeated(
+            LoginsRefused,
+            "logins keep failing with an error",
+            "FATAL:  could not access",
+            "FATAL:  could not open",
+            "FATAL:  could not load"
+        ),
+    ];
+
+    public static readonly LogRule[] Pooler =
+    [
+        Repeated(PoolerErrors, "PgBouncer has run out of file descriptors", "Too many open files") with
+        {
+            IsRateLimited = true,
+        },
+        Repeated(PoolerErrors, "TLS handshakes with PgBouncer keep failing", "TLS handshake error"),
+        Repeated(PoolerErrors, "PgBouncer keeps failing to log in to PostgreSQL", "server login"),
+        Repeated(PoolerErrors, "PgBouncer keeps refusing logins", "authentication failed", "no such ", "rejected"),
+        Repeated(PoolerErrors, "PgBouncer keeps sending errors to clients", "pooler error: "),
+    ];
+
+    /// <summary>Whether the message is logged only every few seconds, so that one must suffice.</summary>
+    public bool IsRateLimited { get; private init; }
+
+    /// <remarks>Quoted text is ignored, because it can be a client's input.</remarks>
+    public bool Matches(string message)
+    {
+        var (start, end) = (message.IndexOf('"', StringComparison.Ordinal), message.LastIndexOf('"'));
+
+        // A client that has not logged in can put a quotation mark into the message that refuses it.
+        var rest = end > start && !message.StartsWith("FATAL:", StringComparison.Ordinal) ? message[end..] : "";
+        var unquoted = start < 0 ? message : message[..start] + rest;
+        return Phrases.Any(phrase =>
+            message.StartsWith(phrase, StringComparison.Ordinal) || unquoted.Contains(phrase, StringComparison.Ordinal)
+        );
+    }
+
+    /// <summary>Returns the advice and the command of the rule's kind.</summary>
+    public (string Advice, string Command) Advise(AdviceCommands commands) =>
+        Kind switch
+        {
+            _ when Kind == WalRemoved || Kind == WalMismatch => (
+                "Replace this replica's data with a base backup of the leader.",
+                commands.Reinit(fromLeader: true)
+            ),
+            _ when Kind == LoginsRefused => (
+                "Compare the client's settings with the role and with pg_hba.conf.",
+                AdviceCommands.ShowAgentLog()
+            ),
+            _ when Kind == WritesRefused => (
+                "Check that the applications connect to the leader. If they do, run RECONNECT in PgBouncer.",
+                commands.List()
+            ),
+            _ when Kind == RecoveryConflicts => (
+                "Turn on hot_standby_feedback, or raise max_standby_streaming_delay.",
+                commands.SetParameter("hot_standby_feedback", "on")
+            ),
+            _ when Kind == DataCorrupt => (
+                "Check the disk. Rebuild a damaged index with REINDEX. For a table, compare it with another member's.",
+                AdviceCommands.ShowAgentLog()
+            ),
+            _ when Kind == ServerCrashed => ("Check the host's memory and disks.", AdviceCommands.ShowKernelLog()),
+            _ when Kind == PoolerErrors => (
+                "Remove the cause that PgBouncer's log names.",
+                AdviceCommands.ShowPoolerStatus()
+            ),
+            _ => ("Remove the cause that PostgreSQL's log names.", AdviceCommands.ShowAgentLog()),
+        };
+
+    private static LogRule Stalled(FindingKind kind, string cause, params string[] phrases) =>
+        new(LogCondition.NotStreaming, kind, cause, phrases);
+
+    private static LogRule Once(FindingKind kind, string cause, params string[] phrases) =>
+        new(LogCondition.Once, kind, cause, phrases);
+
+    private static LogRule Repeated(FindingKind kind, string cause, params string[] phrases) =>
+        new(LogCondition.Repeated, kind, cause, phrases);
+}

@@ -1,0 +1,128 @@
+using HaAgent.Model.Findings;
+using HaAgent.Model.Server;
+using HaAgent.Postgres.Connections.Libpq;
+using HaAgent.Postgres.Connections.Sql;
+using HaAgent.Postgres.Server.Control;
+using HaAgent.Postgres.Server.Monitoring;
+using Npgsql;
+
+namespace HaAgent.Features.Health.Server;
+
+/// <summary>Logs in to a server. Each <c>Try</c> method returns the error, or null without a fault.</summary>
+public sealed class LoginProbe
+{
+    private const string MayExecute = "SELECT pg_catalog.has_function_privilege($1::text, 'EXECUTE')";
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
+
+    private readonly ServerContext _context;
+
+    internal LoginProbe(ServerContext context) => _context = context;
+
+    /// <summary>
+    /// Opens a new session on the local server, because open sessions do not notice that logins fail.
+    /// </summary>
+    /// <returns>The finding as it applies to a leader; null while the server is starting or stopping.</returns>
+    public async Task<Finding?> CheckLocalAsync()
+    {
+        var showLog = AdviceCommands.ShowServerLog(_context.FindCollectorLog(anyFormat: true));
+        try
+        {
+            var pidFile = PostmasterPidFile.TryRead(_context.DataDirectory);
+            var source = new SessionSource(() => _context.Connections.CreateLoginCheckSource(pidFile));
+            await using var session = await _context.ConnectAsync(source, Timeout, CancellationToken.None);
+            return FindingCatalog.ServerLogin.Ok("a new local login succeeds");
+        }
+        catch (PostgresException e)
+            when (e.SqlState is PostgresErrorCodes.CannotConnectNow or PostgresErrorCodes.AdminShutdown)
+        {
+            return null;
+        }
+        catch (Exception e) when (e is NpgsqlException or TimeoutException)
+        {
+            // SQLSTATE classes 28 and 3D concern the agent's own role and database, so applications may be unaffected.
+            var finding = e is PostgresException { SqlState: ['2', '8', ..] or ['3', 'D', ..] }
+                ? FindingCatalog.ServerLogin.Warning(
+                    "PostgreSQL rejects a new login of the agent",
+                    "Correct pg_hba.conf or postgresql.authentication.superuser, before the agent's open sessions end.",
+                    showLog
+                )
+                : FindingCatalog.ServerLogin.Critical(
+                    "new logins to PostgreSQL fail",
+                    "Remove the cause that PostgreSQL's log names, or switch over to another member.",
+                    showLog
+                );
+            return finding.WithDetail(SqlErrors.Describe(e));
+        }
+    }
+
+    /// <summary>Opens a replication connection. Of the hosts of a remote cluster, one must accept it.</summary>
+    public async Task<string?> TryReplicationAsync(Upstream server, bool isStandby)
+    {
+        var errors = await Task.WhenAll(
+            WalSource
+                .GetUrls(server)
+                .Select(url => TryAsync(url, isStandby, _context.Connections.CreateReplicationSource, []))
+        );
+        return errors.Any(error => error is null) ? null : errors.FirstOrDefault();
+    }
+
+    /// <summary>Logs in as the rewind user, and checks the privileges that pg_rewind needs.</summary>
+    public Task<string?> TryRewindAsync(Upstream server, bool isStandby)
+    {
+        return TryAsync(
+            server.ConnUrl,
+            isStandby,
+            address => _context.Connections.CreateRewindSource(address),
+            _context.Configuration.UsePgRewind ? PostgresQueries.FunctionsUsedByRewind : []
+        );
+    }
+
+    private async Task<string?> TryAsync(
+        string url,
+        bool isStandby,
+        Func<UpstreamAddress, SessionSource> createSource,
+        string[] functions
+    )
+    {
+        if (!UpstreamAddress.TryParse(url, out var address))
+        {
+            return "the conn_url is invalid";
+        }
+
+        try
+        {
+            await using var session = await _context.ConnectAsync(
+                createSource(address),
+                Timeout,
+                CancellationToken.None
+            );
+            foreach (var function in functions)
+            {
+                if (await session.QueryAsync(MayExecute, function) is not [[true]])
+                {
+                    return $"the user may not execute {function}";
+                }
+            }
+
+            return null;
+        }
+        catch (Exception e) when (e is NpgsqlException or TimeoutException)
+        {
+            return (e as PostgresException)?.SqlState switch
+            {
+                PostgresErrorCodes.CannotConnectNow or PostgresErrorCodes.AdminShutdown => null,
+
+                // The members may probe at the same time, and the server reports its limits itself.
+                PostgresErrorCodes.TooManyConnections => null,
+                PostgresErrorCodes.InvalidAuthorizationSpecification when isStandby && DoRulesDependOnRole() => null,
+                _ => SqlErrors.Describe(e),
+            };
+        }
+    }
+
+    private bool DoRulesDependOnRole() =>
+        !(_context.Configuration.GetHbaLines(isPrimary: true) ?? []).SequenceEqual(
+            _context.Configuration.GetHbaLines(isPrimary: false) ?? []
+        );
+}

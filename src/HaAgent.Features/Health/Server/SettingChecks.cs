@@ -1,0 +1,254 @@
+using HaAgent.Model.Findings;
+using HaAgent.Postgres.Connections.Sql;
+
+namespace HaAgent.Features.Health.Server;
+
+/// <summary>Finds settings that stop writes, endanger the data, or would fail the next start.</summary>
+internal static class SettingChecks
+{
+    private const string ReadOnly = "default_transaction_read_only";
+    private const string AutoConf = "/postgresql.auto.conf";
+    private const string TruePattern = "'^(on|t|y|1)'";
+
+    /// <summary>The assignment <c>f</c> of each parameter that the next start would use.</summary>
+    private const string FileSettings = """
+        (SELECT DISTINCT ON (1) lower(name) AS name, setting, sourcefile FROM pg_file_settings ORDER BY 1, seqno DESC) f
+        """;
+
+    /// <remarks>Reading <c>pg_settings</c> is slow, so the first condition avoids it on a healthy server.</remarks>
+    public static readonly SqlCheck ReadOnlyServer = new(
+        FindingCatalog.ReadOnly,
+        $"""
+        SELECT COALESCE(s.sourcefile, (SELECT sourcefile FROM {FileSettings} WHERE f.name = s.name)) FROM pg_settings s
+         WHERE (current_setting('{ReadOnly}')::bool
+                OR EXISTS (SELECT FROM pg_db_role_setting WHERE setconfig::text ~ '{ReadOnly}'))
+           AND CASE WHEN name = '{ReadOnly}' THEN {PostgresQueries.ServerValue} ~* {TruePattern} END
+        """,
+        (row, member) =>
+            IsOnlyForReplicas(member, ReadOnly)
+                ? null
+                : Report(FindingCatalog.ReadOnly, $"{ReadOnly} is on", member, ReadOnly, $"{row[0]}") with
+                {
+                    Severity = Severity.Critical,
+                }
+    );
+
+    public static readonly SqlCheck ReadOnlyDefaults = new(
+        FindingCatalog.ReadOnly,
+        $"""
+        SELECT quote_ident(rolname), quote_ident(datname),
+               setrole = 0 AND (setdatabase = 0 OR NOT EXISTS (
+                   SELECT FROM pg_database WHERE oid <> setdatabase AND datname <> 'postgres' AND NOT datistemplate))
+          FROM pg_db_role_setting CROSS JOIN unnest(setconfig) AS item
+          LEFT JOIN pg_authid r ON r.oid = setrole LEFT JOIN pg_database d ON d.oid = setdatabase
+         WHERE substring(item FROM '^{ReadOnly}=(.*)') ~* {TruePattern}
+           AND rolcanlogin IS NOT FALSE AND datistemplate IS NOT TRUE
+         ORDER BY 3 DESC, setrole <> 0, 1, 2
+        """,
+        (row, member) => JudgeReadOnlyDefault((string?)row[0], (string?)row[1], affectsAll: row[2] is true, member)
+    );
+
+    public static readonly SqlCheck UnreadLog = new(
+        FindingCatalog.QueriesFailing,
+        """
+        SELECT name FROM pg_settings
+         WHERE (name = 'log_destination' AND setting !~* 'stderr|csvlog|jsonlog')
+            OR (name = 'lc_messages' AND setting !~ '^(C|POSIX|en|$)')
+        """,
+        (row, _) => FindingCatalog.QueriesFailing.Ok($"the errors of clients are not checked, because of {row[0]}")
+    );
+
+    public static readonly SqlCheck RiskyValues = new(
+        FindingCatalog.DurabilityOff,
+        """
+        SELECT name, current_setting(name), sourcefile FROM pg_settings
+         WHERE name IN ('fsync', 'full_page_writes', 'autovacuum', 'track_counts', 'recovery_min_apply_delay')
+           AND setting <> boot_val
+        """,
+        (row, member) => JudgeValue($"{row[0]}", $"{row[1]}", $"{row[2]}", member)
+    );
+
+    /// <remarks>
+    /// <c>pg_file_settings</c> also has an error for a value that only needs a restart. Reading the view sets
+    /// <c>pending_restart</c> for such a value, which the subquery then sees.
+    /// </remarks>
+    public static readonly SqlCheck FileErrors = SqlCheck.FromRows(
+        FindingCatalog.ConfigFileError,
+        "Correct the line, or the agent's setting from which it was written, and reload. Do not restart before that.",
+        """
+        SELECT false, format('%s has an error, so PostgreSQL would not start again',
+                             COALESCE(substring(file FROM '[^/]*$'), 'postgresql.conf')),
+               'line ' || line, format('SELECT * FROM %s WHERE error IS NOT NULL', source), error
+          FROM (SELECT sourcefile, sourceline, 'pg_file_settings', concat_ws(': ', name, error) FROM pg_file_settings f
+                 WHERE error !~ 'without restarting'
+                   AND (SELECT pending_restart FROM pg_settings s WHERE lower(s.name) = lower(f.name)) IS NOT TRUE
+                UNION ALL
+                SELECT COALESCE(to_json(r)->>'file_name', 'pg_hba.conf'), line_number, 'pg_hba_file_rules', error
+                  FROM pg_hba_file_rules r WHERE type IS NULL) errors (file, line, source, error)
+        """
+    );
+
+    public static readonly SqlCheck Libraries = new(
+        FindingCatalog.LibraryMissing,
+        $"""
+        SELECT f.name, sourcefile, string_agg(library, ', ') FILTER (WHERE NOT is_installed),
+               string_agg(library, ',' ORDER BY n) FILTER (WHERE is_installed)
+          FROM {FileSettings}, regexp_matches(setting, '\s*"[^"]*"\s*|[^,]+', 'g') WITH ORDINALITY AS items (item, n),
+               btrim(item[1], E' \t\n"') AS library,
+               LATERAL (SELECT bool_or((pg_stat_file(replace(path, '$libdir', c.setting), true)).size IS NOT NULL)
+                          FROM pg_config c, unnest(ARRAY['', '.so']) AS suffix,
+                               unnest(string_to_array(COALESCE(
+                                   (SELECT setting FROM {FileSettings} WHERE name = 'dynamic_library_path'),
+                                   '$libdir'), ':')) AS directory,
+                               concat(CASE WHEN library !~ '/' THEN directory || '/' END, library, suffix) AS path
+                         WHERE c.name = 'PKGLIBDIR') search (is_installed)
+         WHERE f.name IN ('shared_preload_libraries', 'session_preload_libraries')
+         GROUP BY 1, 2 HAVING NOT bool_and(is_installed)
+        """,
+        (row, member) =>
+        {
+            var (name, file, missing, installed) = ($"{row[0]}", $"{row[1]}", row[2], (string?)row[3]);
+            var (severity, effect) =
+                name == "shared_preload_libraries"
+                    ? (Severity.Warning, "PostgreSQL cannot start with it")
+                    : (Severity.Critical, "logins fail");
+            var finding = ReportLibrary(
+                $"{missing}",
+                member with
+                {
+                    IsDown = severity == Severity.Critical,
+                },
+                name,
+                file,
+                installed
+            );
+            return finding with { Severity = severity, Evidence = $"{effect}; {finding.Evidence}" };
+        }
+    );
+
+    public static readonly SqlCheck Overrides = new(
+        FindingCatalog.ParameterOverridden,
+        $"SELECT name FROM {FileSettings} WHERE sourcefile LIKE '%{AutoConf}'",
+        (row, member) =>
+            row[0] is string name
+            && member.Parameters.ContainsKey(name)
+            && !member.Configuration.DerivedParameters.Contains(name)
+                ? Report(
+                    FindingCatalog.ParameterOverridden,
+                    $"the configured {name} is overridden",
+                    member,
+                    name,
+                    AutoConf
+                )
+                : null
+    );
+
+    /// <remarks>
+    /// Must run after a query of <c>pg_file_settings</c>, which sets the flag. The agent reports the changes in its own
+    /// file. The recovery targets count as changed once a promotion has removed them, but have no effect then.
+    /// </remarks>
+    public static readonly SqlCheck PendingRestart = new(
+        FindingCatalog.PendingRestart,
+        $"""
+        SELECT name FROM pg_settings s LEFT JOIN {FileSettings} USING (name)
+         WHERE pending_restart AND name NOT LIKE 'recovery_target%'
+           AND current_setting('config_file') <> ANY (ARRAY[s.sourcefile, f.sourcefile])
+        """,
+        (row, member) =>
+            member.PendingRestart.Contains($"{row[0]}")
+                ? null
+                : FindingCatalog.PendingRestart.Warning(
+                    $"a restart is pending for {row[0]}",
+                    "changed by ALTER SYSTEM or in an included file",
+                    "Restart the member, or undo the change.",
+                    member.Commands.Restart()
+                )
+    );
+
+    private static bool IsOnlyForReplicas(CheckedMember member, string name) =>
+        (!member.IsLeader || member.IsInStandbyCluster)
+        && member.Parameters.GetValueOrDefault(name)
+            != member.Configuration.GetParameters(isPrimary: true).GetValueOrDefault(name);
+
+    /// <param name="role">Quoted for SQL, like <paramref name="database"/>. Null stands for all.</param>
+    private static Finding JudgeReadOnlyDefault(string? role, string? database, bool affectsAll, CheckedMember member)
+    {
+        var target = (role, database) switch
+        {
+            (_, null) => $"ROLE {role ?? "ALL"}",
+            (null, _) => $"DATABASE {database}",
+            _ => $"ROLE {role} IN DATABASE {database}",
+        };
+
+        // A role for reports, or one of several databases, is often read-only on purpose.
+        return (affectsAll ? FindingCatalog.ReadOnly : FindingCatalog.ReadOnlyDefault).Create(
+            affectsAll ? Severity.Critical : Severity.Warning,
+            $"{ReadOnly} is on for {target}",
+            evidence: null,
+            "Reset it unless it is intended. Open sessions must then reconnect; in PgBouncer, run RECONNECT.",
+            member.Commands.Query($"BEGIN READ WRITE; ALTER {target} RESET {ReadOnly}; COMMIT")
+        );
+    }
+
+    private static Finding? JudgeValue(string name, string value, string file, CheckedMember member)
+    {
+        var (kind, effect) = name switch
+        {
+            "fsync" or "full_page_writes" => (FindingCatalog.DurabilityOff, "a power failure can corrupt the data"),
+            "autovacuum" or "track_counts" => (FindingCatalog.AutovacuumOff, "dead rows accumulate"),
+            _ when member.IsLeader || member.NoFailover => default,
+            _ => (FindingCatalog.DelayedCandidate, "this failover candidate stays behind"),
+        };
+        return kind is null ? null : Report(kind, $"{name} is {value}, so {effect}", member, name, file);
+    }
+
+    /// <param name="others">The other libraries in the parameter; null if there are none.</param>
+    public static Finding ReportLibrary(
+        string missing,
+        CheckedMember member,
+        string name,
+        string file,
+        string? others
+    ) =>
+        Report(FindingCatalog.LibraryMissing, $"{missing} in {name} is not installed", member, name, file, others) with
+        {
+            Advice = "Install the library, or correct or remove its name where it is set.",
+        };
+
+    /// <summary>Returns a warning whose command corrects a parameter where it was set.</summary>
+    /// <param name="value">The correct value, which may be a list; null to remove the assignment.</param>
+    private static Finding Report(
+        FindingKind kind,
+        string cause,
+        CheckedMember member,
+        string name,
+        string file,
+        string? value = null
+    )
+    {
+        const string Advice = "Undo the setting, unless it is intended.";
+        var isAutoConf = file.EndsWith(AutoConf, StringComparison.Ordinal);
+        if (isAutoConf && !member.IsDown)
+        {
+            var change = value is null
+                ? $"RESET {name}"
+                : $"SET {name} = {string.Join(", ", value.Split(',').Select(PostgresQueries.QuoteIdentifier))}";
+            var command = member.Commands.Query($"ALTER SYSTEM {change}; SELECT pg_reload_conf()");
+            return kind.Warning(cause, "set by ALTER SYSTEM", Advice, command);
+        }
+
+        if (!isAutoConf && member.Configuration.IsDynamicParameter(name))
+        {
+            var command = member.Commands.SetParameter(name, value ?? "null");
+            return kind.Warning(cause, "set in the dynamic configuration", Advice, command);
+        }
+
+        var isFromAgent = member.Parameters.ContainsKey(name) || member.Configuration.RecoveryConf.ContainsKey(name);
+        return kind.Warning(
+            cause,
+            $"set in {(isFromAgent && !isAutoConf ? "the agent's configuration" : Path.GetFileName(file))}",
+            "Correct the setting there, unless it is intended. Then reload the member.",
+            member.Commands.Reload()
+        );
+    }
+}

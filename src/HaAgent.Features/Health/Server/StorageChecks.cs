@@ -1,0 +1,216 @@
+using System.Text.RegularExpressions;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Values;
+using static HaAgent.Model.Findings.Quantities;
+
+namespace HaAgent.Features.Health.Server;
+
+/// <summary>Checks the WAL archive, the replication slots and the state of the databases.</summary>
+internal static partial class StorageChecks
+{
+    private const long MaxInactiveSlotBytes = 32 << 20;
+    private const double MaxArchiverStallSeconds = 60;
+    private const double MaxArchiveDelaySeconds = 600;
+
+    /// <remarks>
+    /// A command that cannot be executed terminates the archiver before it counts the failure, so the query also
+    /// returns the time without progress.
+    /// </remarks>
+    public static readonly SqlCheck Archiver = new(
+        FindingCatalog.ArchiveFailing,
+        """
+        SELECT current_setting('archive_mode') = 'always'
+                   OR (current_setting('archive_mode') = 'on' AND NOT pg_is_in_recovery()),
+               COALESCE(NULLIF(current_setting('archive_library', true), ''), current_setting('archive_command')),
+               CASE WHEN last_failed_time > COALESCE(last_archived_time, '-infinity') THEN last_failed_wal END,
+               w.files,
+               date_part('epoch', now() - GREATEST(w.oldest, pg_postmaster_start_time())),
+               date_part('epoch', clock_timestamp() - last_archived_time),
+               EXISTS (SELECT FROM pg_stat_get_activity(NULL) WHERE backend_type = 'walsender'
+                          AND application_name IN ('pg_receivewal', 'barman_receive_wal')),
+               current_setting('archive_timeout') <> '0'
+          FROM pg_stat_archiver,
+               (SELECT count(*) AS files, min(modification) AS oldest
+                  FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready') w
+        """,
+        (row, member) =>
+            row[0] is true && !NoOpCommand().IsMatch($"{row[1]}")
+                ? JudgeRestorePoint(isDelayLimited: row[6] is true || row[7] is true, member)
+                    .Append(JudgeArchiver(row, member))
+                : [JudgeMissingArchive(hasNoOpCommand: row[0] is true, hasReceiver: row[6] is true, member)]
+    );
+
+    public static readonly SqlCheck Slots = new(
+        FindingCatalog.SlotRetainsWal,
+        """
+        SELECT slot_name::text, slot_type, active, wal_status = 'lost',
+               GREATEST(CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END
+                        - restart_lsn, 0)::int8,
+               GREATEST(pg_size_bytes(current_setting('max_wal_size')), pg_size_bytes('1GB')),
+               pg_is_in_recovery()
+          FROM pg_replication_slots WHERE NOT temporary ORDER BY 5 DESC, 1
+        """,
+        JudgeSlot
+    );
+
+    public static readonly SqlCheck ReplicationLimits = SqlCheck.FromRows(
+        FindingCatalog.ReplicationLimit,
+        "Remove the consumers that are not needed, or raise the parameter and restart the members.",
+        """
+        SELECT false, format('%s is reached, so a further replica or base backup would be refused', name),
+               format('%s of %s', used, current_setting(name)), next_step
+          FROM (SELECT 'max_wal_senders', count(*), 'TABLE pg_stat_replication'
+                  FROM pg_stat_get_wal_senders() WHERE state <> 'startup'
+                UNION ALL
+                SELECT 'max_replication_slots', count(*), 'TABLE pg_replication_slots' FROM pg_get_replication_slots()
+               ) limits (name, used, next_step)
+         WHERE used >= current_setting(name)::int
+        """
+    );
+
+    /// <remarks>PostgreSQL refuses writes three million IDs before 2^31. Vacuum ignores an invalid database.</remarks>
+    public static readonly SqlCheck Wraparound = SqlCheck.FromRows(
+        FindingCatalog.Wraparound,
+        "End old transactions, drop abandoned slots, and then run VACUUM in that database.",
+        """
+        SELECT ids > 2144000000, format('vacuum does not keep the database %s from %s ID wraparound', datname, kind),
+               format('age %s; writes stop at 2.1 billion', ids),
+               'SELECT datname, age(datfrozenxid), mxid_age(datminmxid) FROM pg_database'
+          FROM pg_database, LATERAL (VALUES
+                   ('transaction', age(datfrozenxid), 'autovacuum_freeze_max_age'),
+                   ('multixact', mxid_age(datminmxid), 'autovacuum_multixact_freeze_max_age')) ages (kind, ids, setting)
+         WHERE ids > LEAST(3 * current_setting(setting)::int8, 1600000000) AND datconnlimit <> -2
+         ORDER BY ids DESC LIMIT 1
+        """
+    );
+
+    public static readonly SqlCheck Checksums = SqlCheck.FromRows(
+        FindingCatalog.ChecksumFailure,
+        "Check the disk. If another member is intact, make it the leader, and then reinitialize this one.",
+        """
+        SELECT true, format('a data page of the database %s is corrupt', COALESCE(datname, 'cluster')),
+               format('%s checksum failures', checksum_failures),
+               'SELECT datname, checksum_failures, checksum_last_failure FROM pg_stat_database'
+          FROM pg_stat_database WHERE checksum_last_failure > now() - interval '1 day'
+        """
+    );
+
+    private static Finding? JudgeMissingArchive(bool hasNoOpCommand, bool hasReceiver, CheckedMember member) =>
+        member switch
+        {
+            { IsLeader: false } or { Configuration.IsArchivingSuspended: true } => null,
+            _ when hasReceiver => FindingCatalog.ArchiveOff.Ok("WAL is streamed to pg_receivewal"),
+            { IsInStandbyCluster: true } => FindingCatalog.ArchiveOnSource.Warning(
+                "this standby cluster archives no WAL, so a restore depends on the archive of its source",
+                "Check the source's archive and silence this finding, or archive here with archive_mode = always.",
+                member.Commands.EditConfig()
+            ),
+            _ => FindingCatalog.ArchiveOff.Warning(
+                hasNoOpCommand ? "archive_command discards the WAL" : "WAL is not archived",
+                hasNoOpCommand ? "it reports success without copying a file" : "archive_mode is off",
+                "Set archive_mode and archive_command, and take base backups. A replica is not a backup.",
+                member.Commands.EditConfig()
+            ),
+        };
+
+    private static IEnumerable<Finding?> JudgeRestorePoint(bool isDelayLimited, CheckedMember member)
+    {
+        if (member.UnarchivedFor?.TotalSeconds is not { } seconds)
+        {
+            yield break;
+        }
+
+        if (seconds == 0)
+        {
+            yield return FindingCatalog.ArchiveFailing.Ok("the archive has all commits");
+            yield break;
+        }
+
+        var age = FormatSeconds(Math.Max(1, Math.Ceiling(seconds)));
+        yield return FindingCatalog.ArchiveFailing.Ok($"the commits of the last {age} are not archived yet");
+        if (seconds > MaxArchiveDelaySeconds && !isDelayLimited)
+        {
+            yield return FindingCatalog.ArchiveTimeoutOff.Warning(
+                "archive_timeout is 0, so commits wait for a full WAL file",
+                $"the oldest commit that is not archived is {age} old",
+                "Set archive_timeout to the longest period of commits that a restore may lose.",
+                member.Commands.SetParameter("archive_timeout", "60s")
+            );
+        }
+    }
+
+    private static Finding? JudgeArchiver(object?[] row, CheckedMember member)
+    {
+        var (command, failedFile, waitingFiles) = ((string?)row[1], (string?)row[2], (long)row[3]!);
+        var (delay, sinceSuccess) = (waitingFiles > 0 ? (double)row[4]! : 0, (double?)row[5]);
+        var progress = sinceSuccess is { } age
+            ? $"the last file was archived {FormatSeconds(age)} ago"
+            : "no file has been archived yet";
+        var (kind, severity, cause) = command switch
+        {
+            "" => (FindingCatalog.ArchiveFailing, Severity.Warning, "archive_mode is on, but archive_command is empty"),
+            _ when failedFile is not null && waitingFiles > 0 => Failure($"archiving fails for {failedFile}"),
+            _ when Math.Min(delay, sinceSuccess ?? delay) > MaxArchiverStallSeconds => Failure(
+                "archive_command hangs or cannot be executed"
+            ),
+            _ when delay > MaxArchiveDelaySeconds => (
+                FindingCatalog.ArchiveLag,
+                Severity.Warning,
+                "archiving is more than 10 minutes behind"
+            ),
+            _ => default,
+        };
+        return kind?.Create(
+            severity,
+            cause,
+            $"WAL files waiting: {waitingFiles}; {progress}",
+            "Fix archive_command or its destination. Until then, pg_wal grows; never delete files in it.",
+            member.Commands.Query("SHOW archive_command")
+        );
+
+        static (FindingKind, Severity, string) Failure(string text) =>
+            (FindingCatalog.ArchiveFailing, Severity.Critical, text);
+    }
+
+    private static Finding? JudgeSlot(object?[] row, CheckedMember member)
+    {
+        const string Advice = "Let the slot's consumer catch up, drop the slot, or set max_slot_wal_keep_size.";
+        var (name, type, isActive, isLost) = ($"{row[0]}", row[1], row[2] is true, row[3] is true);
+        var (retained, maxWalBytes, inRecovery) = ((long)row[4]!, (long)row[5]!, row[6] is true);
+        var owner = member.Members.FirstOrDefault(other => other.Name.ToSlotName() == name);
+        var slot = $"the {(isActive ? "active" : "inactive")} {type} slot {name}";
+        var command = member.Commands.Query("TABLE pg_replication_slots");
+        if (name == member.OversizedSlot)
+        {
+            var cause = $"{slot} retains more WAL than there is free disk space";
+            return FindingCatalog.SlotFillsDisk.Critical(cause, FormatBytes(retained), Advice, command);
+        }
+
+        // The agent advances the slots on standbys and those of cascading members once per HA cycle. They are inactive,
+        // and lag under load.
+        var isInUse =
+            isActive || inRecovery || owner is { IsStreaming: true } or { State: PostgresState.CreatingReplica };
+        if (!isLost && retained <= (isInUse ? maxWalBytes : MaxInactiveSlotBytes))
+        {
+            return null;
+        }
+
+        var finding = isLost
+            ? FindingCatalog.SlotLost.Warning(
+                $"the {type} slot {name} has lost WAL that its consumer needs",
+                "Drop the slot, reinitialize its consumer, and consider a higher max_slot_wal_keep_size.",
+                command
+            )
+            : FindingCatalog.SlotRetainsWal.Warning($"{slot} retains WAL", FormatBytes(retained), Advice, command);
+
+        // A member whose key has expired is known only by the name of its slot.
+        return finding with
+        {
+            Peer = owner?.Name.Value ?? name,
+        };
+    }
+
+    /// <summary>Matches the usual placeholders for <c>archive_command</c>.</summary>
+    [GeneratedRegex(@"\A\s*((/usr)?(/bin/)?true|:|exit 0|cd \S+)(\s+[^;&|#]*(#.*)?)?\z")]
+    private static partial Regex NoOpCommand();
+}

@@ -1,0 +1,133 @@
+using System.Text.Json.Nodes;
+using HaAgent.Features.Health.Checks;
+using HaAgent.Features.Health.Scheduling;
+using HaAgent.Features.Routing.PgBouncer;
+using HaAgent.Hosting.Extensibility;
+using HaAgent.Hosting.Options;
+using HaAgent.Hosting.Rest.Metrics;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Settings;
+using HaAgent.Postgres.Configuration.Settings;
+using HaAgent.Postgres.Connections.Sql;
+using HaAgent.Runtime.Ports;
+using HaAgent.Runtime.Status;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace HaAgent.Features.Routing.FloatingIp;
+
+/// <summary>The floating IP addresses of the primary; see docs/configure/floating-ip.md.</summary>
+internal sealed class FloatingIpFeature : IAgentFeature
+{
+    public IEnumerable<SettingSection> Sections => [FloatingIpSchema.Section];
+
+    public Task CheckAsync(FeatureCheck check, CancellationToken cancellationToken)
+    {
+        var root = check.Local.Root;
+        var addresses = GetAddresses(check.Options);
+        check.Errors.AddRange(addresses.Select(FloatingIpChecks.FindError).OfType<ConfigurationException>());
+        check.Findings.AddRange(addresses.SelectMany(FloatingIpChecks.CheckOwner));
+        check.Findings.AddRange(CheckSubnets(check.Options));
+        check.Findings.AddRange(CheckListen(root, check.Options));
+        return Task.CompletedTask;
+    }
+
+    public void AddServices(IServiceCollection services, FeatureContext agent)
+    {
+        var logger = agent.Log.CreateLogger("HaAgent.FloatingIp");
+        var addresses = new FloatingIpService(agent.Status, agent.Events.Routing, agent.Clock, logger);
+        services.AddSingleton<IFloatingIp>(addresses);
+        services.AddSingleton<FeatureMetrics>(WriteMetrics);
+        services.AddSingleton<IHostedService>(new FeatureService(agent, Apply, StopAsync));
+
+        const string Subject = "the floating IP address";
+
+        services.AddSingleton(
+            new NodeCheck(Subject, Question.Writes, CheckSchedule.Continuous, check =>
+                CheckAddressesAsync(check, addresses.Problem, agent.Clock)
+            )
+            {
+                AppliesTo = check => GetAddresses(check.Options.Features).Count > 0,
+                MayBlock = false,
+            }
+        );
+        services.AddSingleton(
+            new NodeCheck(Subject, Question.Writes, CheckSchedule.Rare, check =>
+                Task.FromResult(CheckSubnets(check.Options.Features))
+            )
+        );
+
+        void Apply(AgentOptions options) => addresses.ApplyOptions([.. GetAddresses(options.Features)]);
+
+        // A primary that keeps running also keeps its addresses for the next agent, until their lifetime ends.
+        ValueTask StopAsync() =>
+            agent.Postgres.Latest.IsRunning ? ValueTask.CompletedTask : new(addresses.RemoveAsync());
+    }
+
+    private static async Task<IEnumerable<Finding>> CheckAddressesAsync(
+        CheckContext check,
+        string? problem,
+        TimeProvider clock
+    )
+    {
+        var (root, features) = (check.Options.Local.Root, check.Options.Features);
+        var isWanted = check.Status.FloatingIpClaim.Action == FloatingIpAction.Hold;
+        if (problem is not null)
+        {
+            return [FloatingIpChecks.ReportMissing(problem).ForRole(isWanted)];
+        }
+
+        if (!isWanted || !check.IsServing || check.Status.FloatingIp is not { IsHeld: true })
+        {
+            return CheckListen(root, features);
+        }
+
+        var ports = GetPoolerPorts(root, features).Prepend(check.Options.Postgres.Port);
+        return await Task.WhenAll(
+            GetUnlistedAddresses(root, features)
+                .Select(entry => FloatingIpChecks.ProbeAsync(entry.Address, ports, clock))
+        );
+    }
+
+    private static IEnumerable<Finding> CheckSubnets(FeatureOptions features) =>
+        GetAddresses(features).Select(FloatingIpChecks.CheckSubnet).OfType<Finding>();
+
+    private static IEnumerable<Finding> CheckListen(JsonObject root, FeatureOptions features) =>
+        GetPoolerPorts(root, features).Any()
+            ? []
+            : GetUnlistedAddresses(root, features)
+                .Select(entry => FloatingIpChecks.CheckListen(root, entry))
+                .OfType<Finding>();
+
+    /// <summary>Returns the ports of the poolers on this host, for which the addresses may be meant.</summary>
+    private static IEnumerable<int> GetPoolerPorts(JsonObject root, FeatureOptions features)
+    {
+        var published = SqlAddress.Parse(PostgresSchema.ProxyAddress.ReadOrDefault(root) ?? "");
+        return new[] { features.Find<PgBouncerOptions>()?.Address?.Port, published?.Port }.OfType<int>();
+    }
+
+    /// <summary>Omits the addresses that <c>haagent.client_addresses</c> lists with the port of a proxy.</summary>
+    private static IEnumerable<FloatingIpOptions> GetUnlistedAddresses(JsonObject root, FeatureOptions features)
+    {
+        var proxies =
+            from client in ClientAddressSchema.Addresses.ReadOrDefault(root) ?? []
+            where client.Port != PostgresSchema.Listen.ReadOrDefault(root).Port
+            select client.Host;
+        return GetAddresses(features).ExceptBy(proxies, entry => $"{entry.Address}");
+    }
+
+    private static IReadOnlyList<FloatingIpOptions> GetAddresses(FeatureOptions options) =>
+        options.Find<IReadOnlyList<FloatingIpOptions>>() ?? [];
+
+    private static void WriteMetrics(MetricsWriter metrics, NodeStatus status)
+    {
+        if (status.FloatingIp is { } reading)
+        {
+            metrics.WriteFlag(
+                "haagent_floating_ip_held",
+                "Value is 1 while this host has all floating IP addresses.",
+                reading.IsHeld
+            );
+        }
+    }
+}

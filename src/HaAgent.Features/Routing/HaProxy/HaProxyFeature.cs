@@ -1,0 +1,97 @@
+using System.Net.Sockets;
+using HaAgent.Configuration.Options;
+using HaAgent.Features.Health.Checks;
+using HaAgent.Features.Health.Scheduling;
+using HaAgent.Hosting.Extensibility;
+using HaAgent.Hosting.Options;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Postgres.Configuration.Settings;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace HaAgent.Features.Routing.HaProxy;
+
+/// <summary>The push to HAProxy and the agent check; see docs/configure/haproxy.md.</summary>
+internal sealed class HaProxyFeature : IAgentFeature
+{
+    public IEnumerable<SettingSection> Sections => [HaProxySchema.Section];
+
+    public async Task CheckAsync(FeatureCheck check, CancellationToken cancellationToken)
+    {
+        if (check.Options.Find<HaProxyOptions>() is not { } options)
+        {
+            return;
+        }
+
+        var root = check.Local.Root;
+        var self = new Member
+        {
+            Name = check.Local.Name,
+            ConnUrl = "postgres://" + PostgresSchema.ConnectAddress.ReadOrDefault(root),
+            ApiUrl = "http://" + RestApiSchema.ConnectAddress.ReadOrDefault(root),
+        };
+        check.Findings.AddRange(await HaProxyFindings.CollectAsync(options, self, leader: null, TimeProvider.System));
+
+        var listen = ValueParsers.ParseHostAndPort(RestApiSchema.Listen.ReadOrDefault(root), defaultPort: 0);
+        if (check.IgnoresListenPorts || options.AgentCheckPort is not { } port || listen is not var (host, _))
+        {
+            return;
+        }
+
+        try
+        {
+            foreach (var socket in await AgentCheckListener.BindAsync(host, port, cancellationToken))
+            {
+                socket.Dispose();
+            }
+        }
+        catch (Exception e) when (e is SocketException or ArgumentException)
+        {
+            check.Findings.Add(HaProxyFindings.ReportAgentPort(port, e.Message));
+        }
+    }
+
+    public void AddServices(IServiceCollection services, FeatureContext agent)
+    {
+        var logger = agent.Log.CreateLogger("HaAgent.HaProxy");
+        var router = new HaProxyRouter(
+            agent.Identity,
+            agent.Status,
+            agent.Settings.SetHaProxyUsage,
+            agent.Clock,
+            logger
+        )
+        {
+            Progress = agent.Events.Routing,
+        };
+        services.AddSingleton<IHostedService>(new FeatureService(agent, Apply, router.DisposeAsync));
+
+        services.AddSingleton(
+            new NodeCheck("HAProxy", Question.Writes, CheckSchedule.Periodic, CheckRoutesAsync) { MayBlock = false }
+        );
+
+        // Every member asks, because a socket may be reachable only from its own host.
+        async Task<IEnumerable<Finding>> CheckRoutesAsync(CheckContext check)
+        {
+            var options = check.Options.Features.Find<HaProxyOptions>()!;
+            var findings = check.Status.LastCluster?.FindMember(check.Status.Name) is { } self
+                ? await HaProxyFindings.CollectAsync(options, self, check.ServingLeader, agent.Clock)
+                : [];
+
+            // Other hosts may have a HAProxy too. The leader then measures whether any of them accepts connections.
+            var hasOtherProxies =
+                ClientAddressSchema.Addresses.Read(check.Options.Local.Root)?.Length > options.Sockets.Length;
+            return findings
+                .Select(finding =>
+                    hasOtherProxies && !HaProxyFindings.HoldsClients(finding) ? finding.AtMostWarning() : finding
+                )
+                .Append(router.ListenProblem)
+                .OfType<Finding>();
+        }
+
+        void Apply(AgentOptions options) => router.Apply(options.Features.Find<HaProxyOptions>()!, options.Rest);
+    }
+}

@@ -1,0 +1,36 @@
+using HaAgent.Model.Formats;
+
+namespace HaAgent.Features.Routing.HaProxy;
+
+/// <summary>One row of <c>show stat</c>; see the HAProxy management guide, section 9.1.</summary>
+internal sealed class HaProxyStatistic(string[] header, string[] fields)
+{
+    public string Proxy => GetText("# pxname");
+
+    public string Name => GetText("svname");
+
+    public string Status => GetText("status");
+
+    public bool IsServer => GetText("type") == "2";
+
+    public bool IsTcpFrontend => Name == "FRONTEND" && GetText("mode") == "tcp";
+
+    public bool IsBackup => GetText("bck") == "1";
+
+    /// <summary>Whether the server receives new clients.</summary>
+    public bool IsUp => Status is ['U', 'P', ..] or "no check" && GetText("weight") != "0";
+
+    public long? Sessions => ValueParsers.ParseInteger(GetText("scur"));
+
+    /// <summary>Whether maxconn is reached. The limit that a backend shows is <c>fullconn</c> instead.</summary>
+    public bool IsFull => Name != "BACKEND" && Sessions > 0 && Sessions >= ValueParsers.ParseInteger(GetText("slim"));
+
+    /// <summary>Returns the server's state with HAProxy's reason.</summary>
+    public string Describe()
+    {
+        var check = $"{GetText("check_desc")} {GetText("check_code")}".Trim();
+        return $"{Proxy}/{Name} is {Status}" + (check.Length > 0 ? $", last check: {check}" : "");
+    }
+
+    private string GetText(string column) => fields.ElementAtOrDefault(Array.IndexOf(header, column)) ?? "";
+}

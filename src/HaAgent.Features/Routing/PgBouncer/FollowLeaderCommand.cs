@@ -1,0 +1,236 @@
+using System.Runtime.InteropServices;
+using System.Threading.Channels;
+using HaAgent.Configuration.Local;
+using HaAgent.Configuration.Options;
+using HaAgent.Core.State.EarlyTakeover;
+using HaAgent.Dcs;
+using HaAgent.Dcs.Contracts;
+using HaAgent.Hosting.AgentProcess;
+using HaAgent.Hosting.Extensibility;
+using HaAgent.Hosting.Logging;
+using HaAgent.Hosting.Rest.PeerClient;
+using HaAgent.Hosting.Systemd;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+using HaAgent.Platform.Linux;
+using HaAgent.Platform.Network;
+using HaAgent.Runtime.EarlyTakeover;
+using HaAgent.Runtime.Status;
+
+namespace HaAgent.Features.Routing.PgBouncer;
+
+/// <summary>
+/// Implements <c>--follow-leader</c>, which keeps a PgBouncer on a host without PostgreSQL pointed to the leader.
+/// </summary>
+internal static class FollowLeaderCommand
+{
+    private static readonly TimeProvider Clock = BoottimeTimeProvider.Instance;
+    private static readonly TimeSpan LogCloseTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan FirstLeaderTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// The follower has no lease. This timing lets it notice a lost DCS server within a few seconds, which matters if
+    /// that server was on the primary's host.
+    /// </summary>
+    private static readonly Timing DcsTiming = new(
+        Ttl: TimeSpan.FromSeconds(20),
+        LoopWait: TimeSpan.FromSeconds(2),
+        RetryTimeout: TimeSpan.FromSeconds(3)
+    );
+
+    /// <summary>Runs until SIGTERM or SIGINT, and returns the exit code.</summary>
+    /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
+    public static async Task<int> RunAsync(string? configPath, SettingSchema schema)
+    {
+        var reloads = Channel.CreateUnbounded<Func<FollowerOptions, FollowerOptions>>();
+        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
+        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
+        using var hangUp = InheritedSignals.Handle(Libc.SIGHUP, () =>
+            reloads.Writer.TryWrite(_ => FollowerOptions.Load(configPath, schema))
+        );
+        using var systemd = SdNotify.FromEnvironment();
+        var options = FollowerOptions.Load(configPath, schema);
+        using var log = new AgentLog(options.Log, Clock);
+        var logger = log.CreateLogger(PgBouncerLog.Category);
+        HostResolver.Shared.Logger = logger;
+        PgBouncerLog.Following(logger, ProductVersion.Current, options.Local.Scope, options.Dcs.Name);
+        foreach (var notice in options.Local.Warnings)
+        {
+            HostLog.Notice(logger, notice);
+        }
+
+        using var credentials = CredentialFiles.Shared.Watch(Clock, logger, () =>
+            reloads.Writer.TryWrite(current => FollowerOptions.Read(current.Local.WithCurrentSecrets()))
+        );
+        await using (var dcs = options.Dcs.Start(DcsTiming, Clock, new Random(), log.CreateLogger("HaAgent.Dcs")))
+        {
+            var context = new PoolerContext(dcs, new StatusCache(), Clock, logger)
+            {
+                IsFollower = true,
+                OutageMark = new(options.Local.Scope),
+            };
+            await using var service = new PgBouncerService(context);
+            service.Apply(options.PgBouncer);
+            systemd.SendReady();
+            _ = context.RunInBackground(() => WarnIfNoLeaderAsync(context, options));
+            using var stopping = new CancellationTokenSource();
+            var probing = context.RunInBackground(() => ProbeLeaderHostAsync(context, stopping.Token));
+            await foreach (var reload in reloads.Reader.ReadAllAsync())
+            {
+                options = await ReloadAsync(() => reload(options), log, dcs, service) ?? options;
+            }
+
+            await stopping.CancelAsync();
+            await probing;
+        }
+
+        return log.Close(LogCloseTimeout) ? 0 : ExitCodes.LogIncomplete;
+
+        void Stop(PosixSignalContext signal)
+        {
+            signal.Cancel = true;
+            reloads.Writer.TryComplete();
+        }
+    }
+
+    /// <summary>Implements <c>--follow-leader --validate-config</c>, and returns the exit code.</summary>
+    /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
+    public static async Task<int> ValidateAsync(string? configPath, SettingSchema schema)
+    {
+        var options = FollowerOptions.Load(configPath, schema);
+        var (errors, findings) = await PoolerValidation.RunAsync(options.PgBouncer, Clock, CancellationToken.None);
+        await options.Dcs.ResolveHostsAsync(CancellationToken.None);
+        List<string> warnings = [.. findings.Select(FeatureCheck.Format), .. options.Local.Warnings];
+        await using var dcs = options.Dcs.OpenForOperator(Clock);
+        var reading = await dcs.ReadFreshAsync(Instant.Now(Clock) + FirstLeaderTimeout, CancellationToken.None);
+        if (reading is not DcsReading.Available { Cluster: var cluster })
+        {
+            errors.Add($"{dcs.Name} at {dcs.Address} cannot be read: {dcs.LastFailure}");
+        }
+        else if (cluster.Members.IsEmpty)
+        {
+            warnings.Add($"the cluster {options.Local.Scope} has no members in {dcs.Name}. Check scope and namespace");
+        }
+
+        foreach (var line in errors.Concat(warnings.Select(warning => $"warning: {warning}")))
+        {
+            await Console.Error.WriteLineAsync(line);
+        }
+
+        return errors.Count > 0 ? ExitCodes.ConfigurationError : 0;
+    }
+
+    /// <summary>
+    /// Reads the DCS while the host of a leader that allows an early takeover does not respond. The watch would miss
+    /// the takeover for seconds if it used a DCS server on that host.
+    /// </summary>
+    private static async Task ProbeLeaderHostAsync(PoolerContext context, CancellationToken cancellationToken)
+    {
+        Member? leader = null;
+        var respondedAt = context.Now;
+        while (context.Dcs.EarlyTakeover is { } takeover)
+        {
+            // Keep probing a deposed leader until its successor serves, because the watch may not have recovered yet.
+            if (
+                context.Cluster?.LeaderMember is { } current
+                && (current.Name == leader?.Name || context.FindTarget() is not null)
+            )
+            {
+                leader = current;
+            }
+
+            if (leader is { IsReadyForTakeover: true } && await IsLostAsync(leader))
+            {
+                await takeover.RefreshAsync(context.Now + HostProbeTiming.DcsTimeout, cancellationToken);
+            }
+            else
+            {
+                respondedAt = context.Now;
+            }
+
+            var mayBeDeposedSoon =
+                leader is { IsReadyForTakeover: true }
+                && !HostProbeTiming.IsLasting(respondedAt, context.Now, DcsTiming.Ttl);
+            var interval = mayBeDeposedSoon ? HostProbeTiming.Interval : HostProbeTiming.SlowInterval;
+            await Task.Delay(interval, Clock, cancellationToken);
+        }
+    }
+
+    private static async Task<bool> IsLostAsync(Member leader)
+    {
+        var reading = await HostProbe.RunAsync(leader, Clock, stopRepeating: new CancellationToken(canceled: true));
+        return reading.Response is HostResponse.Refused or HostResponse.Unreachable;
+    }
+
+    private static async Task WarnIfNoLeaderAsync(PoolerContext context, FollowerOptions options)
+    {
+        await Task.Delay(FirstLeaderTimeout, Clock);
+        if (context.FindTarget() is null)
+        {
+            PgBouncerLog.NoLeader(context.Logger, options.Local.Scope, options.Dcs.Name);
+        }
+    }
+
+    /// <returns>The new options; null if they are invalid.</returns>
+    private static async Task<FollowerOptions?> ReloadAsync(
+        Func<FollowerOptions> load,
+        AgentLog log,
+        IAgentDcs dcs,
+        PgBouncerService service
+    )
+    {
+        var logger = log.CreateLogger(PgBouncerLog.Category);
+        try
+        {
+            var options = load();
+            log.Apply(options.Log);
+            foreach (var notice in options.Local.Warnings)
+            {
+                HostLog.Notice(logger, notice);
+            }
+
+            service.Apply(options.PgBouncer);
+            await dcs.ReloadAsync(options.Dcs, CancellationToken.None);
+            PgBouncerLog.Reloaded(logger);
+            return options;
+        }
+        catch (ConfigurationException e)
+        {
+            PgBouncerLog.NotReloaded(logger, e.Message);
+            return null;
+        }
+    }
+
+    private sealed record FollowerOptions(
+        LocalConfiguration Local,
+        IDcsBackend Dcs,
+        PgBouncerOptions PgBouncer,
+        LogOptions Log
+    )
+    {
+        public static FollowerOptions Load(string? configPath, SettingSchema schema)
+        {
+            var local = LocalConfiguration.Load(configPath, ProcessEnvironment.Capture(), schema);
+            local.RequireValid();
+            return Read(local);
+        }
+
+        public static FollowerOptions Read(LocalConfiguration local)
+        {
+            var scope = MemberSchema.Scope.Read(local.Root);
+            var (name, section) = DcsSections.Require(local.Root);
+            if (PgBouncerOptions.Read(local.Root) is not { DatabasesFile: not null } pooler)
+            {
+                throw new ConfigurationException(
+                    $"{PgBouncerOptions.Section}.databases_file",
+                    value: null,
+                    "is missing. Set it to the file whose databases follow the leader."
+                );
+            }
+
+            var dcs = DcsFactory.Create(name, section, scope, local.Namespace, memberName: "");
+            return new FollowerOptions(local, dcs, pooler, LogOptions.Read(local.Root));
+        }
+    }
+}

@@ -1,0 +1,152 @@
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
+using HaAgent.Postgres.Connections.Sql;
+
+namespace HaAgent.Features.Routing.PgBouncer;
+
+/// <summary>
+/// Pauses the pooler on this host while its server is down, because PgBouncer would otherwise disconnect each client
+/// that begins a transaction. Not thread-safe.
+/// </summary>
+/// <param name="wake">Requests an update, because the server has stopped or returned.</param>
+/// <remarks>See docs/adr/0073-pause-during-an-outage.md.</remarks>
+internal sealed class OutagePause(
+    PoolerContext context,
+    PgBouncerOptions options,
+    PgBouncerConsole console,
+    Action wake
+) : IAsyncDisposable
+{
+    /// <summary>The default <c>query_wait_timeout</c>, after which the waiting clients fail anyway.</summary>
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
+
+    private ServerWatch? _watch;
+    private bool _isOutageHandled;
+    private Instant _expiresAt;
+    private string[]? _paused;
+
+    /// <summary>The databases to resume now, including those that a killed process has left paused.</summary>
+    public string[] DueDatabases => context.Now >= _expiresAt || IsServerUsable ? Paused : [];
+
+    /// <summary>Whether any database is paused for an outage.</summary>
+    public bool IsActive => Paused is not [];
+
+    private string[] Paused => _paused ??= ReadFile();
+
+    private string FilePath => $"{options.DatabasesFile}.paused";
+
+    private bool IsLeaderIsolated => context.Statuses.Latest is { IsIsolated: true };
+
+    /// <summary>A former primary may return as a standby, so the DCS must agree if a failover is possible.</summary>
+    private bool IsServerUsable =>
+        _watch is { IsDown: false }
+        && !IsLeaderIsolated
+        && (
+            context.FindTarget()?.Server == _watch.Server
+            || context.Cluster?.Members.All(member => member.Pause) != false
+        );
+
+    /// <summary>Watches the server, and pauses the databases that point to it once in each outage.</summary>
+    public async Task PauseIfDownAsync(
+        SqlAddress server,
+        IReadOnlyList<PooledDatabase> databases,
+        CancellationToken cancellationToken
+    )
+    {
+        if (_watch?.Server != server || _watch.HasFailed)
+        {
+            await (_watch?.DisposeAsync() ?? ValueTask.CompletedTask);
+            _watch = new(server, context, wake);
+        }
+
+        var wasHandled = _isOutageHandled;
+        _isOutageHandled = _watch.IsDown || IsLeaderIsolated;
+        if (wasHandled || !_isOutageHandled)
+        {
+            return;
+        }
+
+        // A database that is already paused belongs to the operator or to a switchover.
+        var names = databases
+            .Where(database => database.Server == server && !database.IsPaused)
+            .Select(database => database.Name)
+            .Where(name => options.Selects(name) && PrintableText.IsName(name))
+            .ToList();
+        if (names is [] || !TryAccessFile(() => File.AppendAllLines(FilePath, names)))
+        {
+            return;
+        }
+
+        (_paused, _expiresAt) = ([.. Paused.Union(names)], context.Now + Limit);
+        try
+        {
+            // The mark lets the leader resume the databases if this process dies.
+            await context.OutageMark.WriteAsync(console, context.OutageMark.Create(server, databases));
+        }
+        catch (PgBouncerException e)
+        {
+            PgBouncerLog.Problem(context.Logger, e.Message);
+        }
+
+        await console.BeginPauseAsync(names, cancellationToken);
+        PgBouncerLog.PausedForOutage(context.Logger, console.Address, server);
+    }
+
+    public async Task ResumeIfDueAsync(CancellationToken cancellationToken)
+    {
+        if (DueDatabases is [_, ..] names)
+        {
+            await console.ResumeAsync(names, cancellationToken);
+            await FinishAsync();
+        }
+    }
+
+    /// <summary>Ends the pause after <see cref="DueDatabases"/> have been resumed.</summary>
+    public async Task FinishAsync()
+    {
+        await console.RetryServerLoginsAsync();
+        await context.OutageMark.WriteAsync(console, mark: null);
+        _paused = [];
+        TryAccessFile(() => File.Delete(FilePath));
+        PgBouncerLog.ResumedAfterOutage(context.Logger, console.Address);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await (_watch?.DisposeAsync() ?? ValueTask.CompletedTask);
+        try
+        {
+            _expiresAt = Instant.Zero;
+            await ResumeIfDueAsync(CancellationToken.None);
+        }
+        catch (PgBouncerException e)
+        {
+            PgBouncerLog.Problem(context.Logger, e.Message);
+        }
+    }
+
+    private string[] ReadFile()
+    {
+        string[] names = [];
+        if (options.DatabasesFile is not null && File.Exists(FilePath))
+        {
+            TryAccessFile(() => names = File.ReadAllLines(FilePath));
+        }
+
+        return Array.FindAll(names, name => PrintableText.IsName(name));
+    }
+
+    private bool TryAccessFile(Action access)
+    {
+        try
+        {
+            access();
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            PgBouncerLog.Problem(context.Logger, $"The list of paused databases is not accessible: {e.Message}");
+            return false;
+        }
+    }
+}

@@ -1,0 +1,487 @@
+using System.Globalization;
+using System.Security.Authentication;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
+using HaAgent.Postgres.Configuration.Settings;
+using HaAgent.Postgres.Connections.Sql;
+using Npgsql;
+
+namespace HaAgent.Features.Routing.PgBouncer;
+
+/// <summary>A row of <c>SHOW DATABASES</c>.</summary>
+/// <param name="Server">The address to which the pooler connects.</param>
+/// <param name="Connections">The number of open server connections.</param>
+public sealed record PooledDatabase(string Name, SqlAddress Server, int Connections, bool IsPaused)
+{
+    /// <summary>The effective <c>min_pool_size</c>.</summary>
+    public int MinPoolSize { get; init; }
+
+    /// <summary>The database's own <c>pool_mode</c>; empty if the global setting applies.</summary>
+    public string PoolMode { get; init; } = "";
+
+    /// <summary>Whether <c>DISABLE</c> makes the database reject new clients.</summary>
+    public bool IsDisabled { get; init; }
+
+    /// <summary>How many server connections one user can get, including the reserve pool.</summary>
+    public int Capacity { get; init; }
+}
+
+/// <summary>A row of <c>SHOW POOLS</c>.</summary>
+/// <param name="Clients">The number of clients, including those that wait for a server connection.</param>
+/// <param name="Servers">The number of server connections that have logged in.</param>
+public sealed record PoolUsage(string Database, int Clients, int WaitingClients, int MaxWaitSeconds, int Servers)
+{
+    /// <summary>Whether a server connection is being opened.</summary>
+    public bool IsConnecting { get; init; }
+
+    /// <summary>Whether a client's cancel request is being forwarded.</summary>
+    public bool IsCanceling { get; init; }
+
+    public bool IsSessionPool { get; init; }
+}
+
+/// <summary>One client's uninterrupted use of a server connection. It is equal in two polls if it continues.</summary>
+/// <param name="Identity">The two connections and, unless the pool is in session mode, the last request's time.</param>
+public sealed record ServerUse(string Database, bool IsSessionPool, string Identity);
+
+/// <summary>A client of one PgBouncer's admin console. It connects on first use, and again after a failure.</summary>
+/// <remarks>
+/// Every method throws <see cref="PgBouncerException"/> if the pooler rejects a command or does not respond within two
+/// seconds. The class is not thread-safe. See "Admin console" in pgbouncer(1).
+/// </remarks>
+public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, TimeProvider clock) : IAsyncDisposable
+{
+    private const string AdminDatabase = "pgbouncer";
+    private const string ClientLimit = "max_client_conn";
+    private const string LoginRetry = "server_login_retry";
+
+    /// <summary>
+    /// The temporary value of <see cref="LoginRetry"/>, in seconds. It works like 0, but no operator would configure
+    /// it, so an agent that finds it knows that it has to be restored.
+    /// </summary>
+    private const string ShortLoginRetry = "0.001";
+
+    private const int AbandonedLoginSeconds = 10;
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan LoginPollInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly string[] HarmlessResumeErrors = ["not paused", "no such database"];
+    private static readonly string[] ServerCountColumns = ["sv_active", "sv_idle", "sv_used", "sv_tested"];
+
+    /// <summary>
+    /// Polls share a connection, because PgBouncer logs each login. It is not kept forever, because a PgBouncer that is
+    /// shutting down may wait for all of its clients.
+    /// </summary>
+    private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromSeconds(30);
+
+    private SqlSession? _session;
+    private Task? _input;
+    private Instant _reconnectAt;
+
+    public SqlAddress Address => address;
+
+    /// <summary>Returns the databases, except the admin console itself.</summary>
+    public async Task<IReadOnlyList<PooledDatabase>> GetDatabasesAsync(CancellationToken cancellationToken) =>
+        [
+            .. from row in await ShowAsync("DATABASES", cancellationToken)
+            where row("name") != AdminDatabase
+            let reserve = ToInteger(row("reserve_pool") + row("reserve_pool_size")) // renamed in PgBouncer 1.24
+            let size = ToInteger(row("pool_size")) + reserve
+            let limit = ToInteger(row("max_connections"))
+            select new PooledDatabase(
+                row("name"),
+                new SqlAddress(row("host"), ToInteger(row("port"))),
+                ToInteger(row("current_connections")),
+                row("paused") == "1"
+            )
+            {
+                MinPoolSize = ToInteger(row("min_pool_size")),
+                PoolMode = row("pool_mode"),
+                IsDisabled = row("disabled") == "1",
+                Capacity = limit > 0 ? Math.Min(size, limit) : size,
+            },
+        ];
+
+    /// <summary>Like <see cref="GetDatabasesAsync"/>, but replaces a connection that is old or broken.</summary>
+    public async Task<IReadOnlyList<PooledDatabase>> PollDatabasesAsync(CancellationToken cancellationToken)
+    {
+        if (Instant.Now(clock) < _reconnectAt)
+        {
+            try
+            {
+                return await GetDatabasesAsync(cancellationToken);
+            }
+            catch (PgBouncerException)
+            {
+                // The pooler may have been restarted, so only a new connection shows whether it is down.
+            }
+        }
+
+        await DisposeAsync();
+        _reconnectAt = Instant.Zero;
+        var databases = await GetDatabasesAsync(cancellationToken);
+        _reconnectAt = Instant.Now(clock) + ConnectionLifetime;
+        return databases;
+    }
+
+    /// <summary>Completes when the connection is closed or has input. Never throws.</summary>
+    /// <remarks>The caller may stop waiting, and send another command.</remarks>
+    public Task WaitForInputAsync() => _input ??= PeekAsync(_session?.TakeStream() ?? Stream.Null);
+
+    /// <summary>Returns the pools, including that of the admin console.</summary>
+    public async Task<IReadOnlyList<PoolUsage>> GetPoolsAsync(CancellationToken cancellationToken) =>
+        [
+            .. from row in await ShowAsync("POOLS", cancellationToken)
+            let waiting = ToInteger(row("cl_waiting"))
+            select new PoolUsage(
+                row("database"),
+                ToInteger(row("cl_active")) + waiting,
+                waiting,
+                ToInteger(row("maxwait")),
+                ServerCountColumns.Sum(column => ToInteger(row(column)))
+            )
+            {
+                IsConnecting = ToInteger(row("sv_login")) > 0,
+                IsSessionPool = row("pool_mode") == "session",
+                IsCanceling = ToInteger(row("cl_active_cancel_req")) + ToInteger(row("cl_waiting_cancel_req")) > 0,
+            },
+        ];
+
+    /// <summary>Returns the databases for which a server connection is being opened.</summary>
+    public async Task<IReadOnlyList<string>> GetConnectingDatabasesAsync(CancellationToken cancellationToken) =>
+        [.. (await GetPoolsAsync(cancellationToken)).Where(pool => pool.IsConnecting).Select(pool => pool.Database)];
+
+    /// <summary>Returns the databases that still use or test a server connection from before a reload.</summary>
+    public async Task<IReadOnlyList<string>> GetObsoleteDatabasesAsync(CancellationToken cancellationToken) =>
+        [
+            .. (await ShowAsync("SERVERS", cancellationToken))
+                .Where(IsObsolete)
+                .Select(row => row("database"))
+                .Distinct(),
+        ];
+
+    /// <summary>Returns the server connections for which a pause would have to wait.</summary>
+    public async Task<IReadOnlyList<ServerUse>> GetServerUsesAsync(CancellationToken cancellationToken)
+    {
+        var sessionPools = (await ShowAsync("POOLS", cancellationToken))
+            .Where(row => row("pool_mode") == "session")
+            .Select(row => (row("database"), row("user")))
+            .ToHashSet();
+        return
+        [
+            .. from row in await ShowAsync("SERVERS", cancellationToken)
+            where row("state") == "active"
+            let isSessionPool = sessionPools.Contains((row("database"), row("user")))
+            let request = isSessionPool ? "" : row("request_time")
+            select new ServerUse(row("database"), isSessionPool, $"{row("ptr")} {row("link")} {request}"),
+        ];
+    }
+
+    /// <summary>Returns the values of PgBouncer's settings by name.</summary>
+    public async Task<IReadOnlyDictionary<string, string>> GetSettingsAsync(CancellationToken cancellationToken) =>
+        (await ShowAsync("CONFIG", cancellationToken))
+            .DistinctBy(row => row("key"))
+            .ToDictionary(row => row("key"), row => row("value"));
+
+    /// <summary>
+    /// Pauses databases, and returns without waiting for their transactions. Succeeds if the whole pooler is paused.
+    /// </summary>
+    public Task BeginPauseAsync(IEnumerable<string> databases, CancellationToken cancellationToken) =>
+        ExecuteAsync(ForEach("PAUSE", databases), ["already"], cancellationToken);
+
+    /// <summary>Resumes databases. Succeeds if one is not paused or does not exist.</summary>
+    public Task ResumeAsync(IEnumerable<string> databases, CancellationToken cancellationToken) =>
+        ExecuteAsync(ForEach("RESUME", databases), HarmlessResumeErrors, cancellationToken);
+
+    /// <summary>Makes the pools with waiting clients repeat a failed server login now.</summary>
+    /// <remarks>Until a login succeeds, PgBouncer disconnects each client that begins a transaction.</remarks>
+    /// <param name="period">For how long the same applies to the pools whose clients arrive later.</param>
+    public async Task RetryServerLoginsAsync(TimeSpan period = default)
+    {
+        var configured = (await GetSettingsAsync(CancellationToken.None))[LoginRetry];
+        if (configured == ShortLoginRetry)
+        {
+            return; // Another process has set it, and will restore the configured value.
+        }
+
+        await SetAsync(LoginRetry, ShortLoginRetry);
+        await Task.Delay(period, clock);
+        await SetAsync(LoginRetry, configured);
+    }
+
+    /// <summary>
+    /// Restores a temporary setting that an interrupted <see cref="RetryServerLoginsAsync"/> or
+    /// <see cref="TryDisconnectAsync"/> has left in force.
+    /// </summary>
+    /// <param name="settings">The result of <see cref="GetSettingsAsync"/>.</param>
+    public async Task RestoreSettingsAsync(
+        IReadOnlyDictionary<string, string> settings,
+        CancellationToken cancellationToken
+    )
+    {
+        if (settings[ClientLimit] is ['-', .. var configured])
+        {
+            await SetAsync(ClientLimit, configured);
+        }
+
+        if (settings[LoginRetry] == ShortLoginRetry)
+        {
+            await ReloadAsync([], cancellationToken);
+        }
+    }
+
+    /// <summary>Changes a setting until the next reload.</summary>
+    public Task SetAsync(string name, string value) =>
+        ExecuteAsync([FormatSet(name, value)], [], CancellationToken.None);
+
+    /// <summary>Disconnects only the clients that use a server connection from before a reload.</summary>
+    /// <returns>False if nothing was done, as before PgBouncer 1.24, or if a connection has no client.</returns>
+    public async Task<bool> TryDisconnectObsoleteAsync(string database, CancellationToken cancellationToken)
+    {
+        string[] ids =
+        [
+            .. from server in await ShowAsync("SERVERS", cancellationToken)
+            join client in await ShowAsync("CLIENTS", cancellationToken)
+                on (server("ptr"), server("link")) equals (client("link"), client("ptr"))
+                into clients
+            where server("database") == database && IsObsolete(server)
+            select clients.FirstOrDefault()?.Invoke("id") ?? "",
+        ];
+        if (ids.Contains(""))
+        {
+            return false;
+        }
+
+        await ExecuteAsync([.. ids.Select(id => $"KILL_CLIENT {id}")], ["not found"], cancellationToken);
+        return true;
+    }
+
+    /// <summary>Closes all client and server connections of a database that is not paused.</summary>
+    /// <returns>
+    /// False if nothing was done, because the database is forwarding a cancel request, or because the agent of another
+    /// cluster is doing the same in this pooler.
+    /// </returns>
+    public async Task<bool> TryDisconnectAsync(string database, CancellationToken cancellationToken)
+    {
+        var limit = (await GetSettingsAsync(cancellationToken))[ClientLimit];
+        if (limit.StartsWith('-') || await IsCancelingAsync(database, cancellationToken))
+        {
+            return false;
+        }
+
+        // KILL frees the pool of a client that is logging in, which makes that client hang or PgBouncer crash. DISABLE
+        // would not prevent that, because it rejects a client only after its authentication.
+        string[] commands = [];
+        try
+        {
+            // A negative limit rejects new clients. If this agent dies, the next one only has to remove the sign.
+            await SetAsync(ClientLimit, $"-{limit}");
+            await WaitForLoginsAsync(database, cancellationToken);
+
+            // KILL also pauses the database. RESUME is in the same write, so that it arrives even if this process dies.
+            commands = await IsCancelingAsync(database, cancellationToken)
+                ? []
+                : [.. ForEach("KILL", [database]), .. ForEach("RESUME", [database])];
+        }
+        finally
+        {
+            await ExecuteAsync(
+                [.. commands, FormatSet(ClientLimit, limit)],
+                ["already", "not paused"],
+                CancellationToken.None
+            );
+        }
+
+        return commands is not [];
+    }
+
+    /// <summary>Reloads the configuration, and resumes the given databases as <see cref="ResumeAsync"/> does.</summary>
+    /// <remarks>
+    /// After a reload that changes a database, the next client login opens a server connection, even during a pause.
+    /// PgBouncer then closes that connection, counts it as failed, and opens no other for
+    /// <c>server_login_retry</c>. It handles no login between commands that arrive in one write.
+    /// </remarks>
+    public Task ReloadAsync(IEnumerable<string> resumedDatabases, CancellationToken cancellationToken) =>
+        ExecuteAsync(["RELOAD", .. ForEach("RESUME", resumedDatabases)], HarmlessResumeErrors, cancellationToken);
+
+    /// <summary>Closes the connection. A later command opens a new one.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (_session is { } session)
+        {
+            (_session, _input) = (null, null);
+            await session.DisposeAsync();
+        }
+    }
+
+    private static async Task PeekAsync(Stream stream)
+    {
+        Task read = stream.ReadAsync(Memory<byte>.Empty).AsTask();
+        await read.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private static bool IsObsolete(Func<string, string> server) =>
+        server("close_needed") == "1" && server("state") is "active" or "tested";
+
+    private static string[] ForEach(string command, IEnumerable<string> databases) =>
+        [.. databases.Select(database => $"{command} {PostgresQueries.QuoteIdentifier(database)}")];
+
+    private static int ToInteger(string text) => Digits.TryParse(text, out int number) ? number : 0;
+
+    private static string FormatSet(string name, string value) =>
+        $"SET {name} = '{value.Replace("'", "''", StringComparison.Ordinal)}'";
+
+    /// <summary>KILL crashes PgBouncer 1.18 while it forwards a cancel request.</summary>
+    private async Task<bool> IsCancelingAsync(string database, CancellationToken cancellationToken) =>
+        (await GetPoolsAsync(cancellationToken)).Any(pool => pool.Database == database && pool.IsCanceling);
+
+    /// <summary>Waits until no client is logging in to a database, but for at most about half a second.</summary>
+    /// <remarks>The login of a client on the lost host would last until <c>client_login_timeout</c>.</remarks>
+    private async Task WaitForLoginsAsync(string database, CancellationToken cancellationToken)
+    {
+        const int MaxPolls = 25;
+        for (var poll = 0; poll < MaxPolls; poll++)
+        {
+            var sockets = await ShowAsync("SOCKETS", cancellationToken);
+            if (!sockets.Any(socket => socket("state") == "cl_login" && socket("database") == database))
+            {
+                return;
+            }
+
+            await Task.Delay(LoginPollInterval, clock, cancellationToken);
+        }
+    }
+
+    /// <summary>Returns each row as a function from column name to text, because the columns vary by version.</summary>
+    private async Task<IEnumerable<Func<string, string>>> ShowAsync(string subject, CancellationToken cancellationToken)
+    {
+        var (columns, rows) = await ExchangeAsync([$"SHOW {subject}"], [], cancellationToken);
+        return rows.Select<object?[], Func<string, string>>(row =>
+            name => Convert.ToString(row.ElementAtOrDefault(columns.IndexOf(name)), CultureInfo.InvariantCulture) ?? ""
+        );
+    }
+
+    /// <remarks>
+    /// PgBouncer delays its response to <c>PAUSE</c> for as long as a transaction is open, but still executes later
+    /// commands. The rows of the appended command prove that the commands before it have been executed.
+    /// </remarks>
+    private Task<SimpleQueryResult> ExecuteAsync(
+        string[] commands,
+        string[] harmlessErrors,
+        CancellationToken cancellationToken
+    ) => ExchangeAsync([.. commands, "SHOW VERSION"], harmlessErrors, cancellationToken);
+
+    /// <summary>Sends the commands, of which only the last returns rows, and returns those rows.</summary>
+    private async Task<SimpleQueryResult> ExchangeAsync(
+        string[] commands,
+        string[] harmlessErrors,
+        CancellationToken cancellationToken
+    )
+    {
+        using var timeout = new TimeoutScope(ResponseTimeout, clock, cancellationToken);
+        try
+        {
+            _session ??= await OpenAsync(timeout.Token);
+            var stream = _session.TakeStream();
+            await SimpleQueryProtocol.SendAsync(stream, commands, timeout.Token);
+
+            // A TLS stream allows only one read at a time.
+            await (_input ?? Task.CompletedTask).WaitAsync(timeout.Token);
+            _input = null;
+            return await ReadRowsAsync(stream, harmlessErrors, timeout.Token);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // Npgsql throws exceptions of many types if another kind of server listens at the address.
+            var step = _session is null ? "the login" : commands[0];
+            await DisposeAsync();
+            cancellationToken.ThrowIfCancellationRequested();
+            throw Describe(e, step);
+        }
+    }
+
+    /// <summary>
+    /// Npgsql ignores cancellation while it waits for a hung server during the login. Such a login is abandoned, and
+    /// ends with its own, longer timeout.
+    /// </summary>
+    private async Task<SqlSession> OpenAsync(CancellationToken cancellationToken)
+    {
+        var source = PostgresConnections.GetPlainSource(
+            address.Host,
+            address.Port,
+            user,
+            AdminDatabase,
+            AbandonedLoginSeconds
+        );
+        var login = SqlSession.OpenAsync(source, clock, TimeSpan.FromSeconds(AbandonedLoginSeconds), cancellationToken);
+        try
+        {
+            return await login.WaitAsync(cancellationToken);
+        }
+        catch (OperationCanceledException)
+        {
+            _ = CloseWhenOpenAsync(login);
+            throw;
+        }
+    }
+
+    private static async Task CloseWhenOpenAsync(Task<SqlSession> login)
+    {
+        await ((Task)login).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (login.IsCompletedSuccessfully)
+        {
+            await (await login).DisposeAsync();
+        }
+    }
+
+    private static async Task<SimpleQueryResult> ReadRowsAsync(
+        Stream stream,
+        string[] harmlessErrors,
+        CancellationToken cancellationToken
+    )
+    {
+        while (true)
+        {
+            try
+            {
+                if (await SimpleQueryProtocol.ReadAsync(stream, cancellationToken) is { Columns.Count: > 0 } result)
+                {
+                    return result;
+                }
+            }
+            catch (PostgresException e)
+                when (harmlessErrors.Any(text => e.MessageText.Contains(text, StringComparison.Ordinal)))
+            {
+                // The database is already in the requested state.
+            }
+        }
+    }
+
+    private PgBouncerException Describe(Exception error, string step)
+    {
+        var cause = error.GetBaseException();
+        var reason = error switch
+        {
+            PostgresException rejection => rejection.MessageText,
+            TimeoutException or OperationCanceledException => "timed out",
+            _ when address.Host.StartsWith('/') && !Path.Exists(address.ToString()) =>
+                "the socket does not exist, or this user cannot access it",
+            _ => cause.Message,
+        };
+        reason = PrintableText.Excerpt(reason.TrimEnd('.'), maxLength: 300);
+
+        // An NpgsqlException without a cause reports a missing password or missing TLS support.
+        return error is PostgresException || cause is NpgsqlException or AuthenticationException
+            ? new PgBouncerException(
+                $"PgBouncer at {address} did not accept {step} for the user {user}: {reason}. Check {PgBouncerOptions.Section}.authentication, and admin_users and auth_file in pgbouncer.ini",
+                error
+            )
+            {
+                Reason = reason,
+            }
+            : new PgBouncerException($"PgBouncer at {address} does not respond: {reason}", error)
+            {
+                IsUnreachable = true,
+                Reason = reason,
+            };
+    }
+}

@@ -1,0 +1,172 @@
+using HaAgent.Features.Health.Scheduling;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
+using HaAgent.Postgres;
+using HaAgent.Postgres.Connections.Sql;
+
+namespace HaAgent.Features.Routing.PgBouncer;
+
+/// <summary>
+/// Reports the probe of the local pooler. On the leader, also queries all poolers, and resumes those that are still
+/// paused for a past outage. Not thread-safe.
+/// </summary>
+internal sealed class PoolerMonitor(PoolerContext context, PgBouncerService service, LocalPostgresServer postgres)
+{
+    /// <summary>The connections that the advice leaves for clients that use no pooler.</summary>
+    private const int SpareConnections = 20;
+    private const int DefaultSuperuserConnections = 3;
+    private const double NearlyAll = 0.9;
+
+    /// <summary>How long the process on a pooler's host has to end its own pause while the leader serves.</summary>
+    private static readonly TimeSpan TakeoverDelay = TimeSpan.FromSeconds(3);
+
+    private readonly ServingLeader _leader = new(context.Statuses, context.Clock);
+    private List<PgBouncerConsole> _consoles = [];
+    private Dictionary<PgBouncerConsole, Instant> _markedSince = [];
+    private PgBouncerOptions? _consoleOptions;
+
+    public async Task<IEnumerable<Finding>> RunAsync(CheckContext check)
+    {
+        var (options, leader) = (service.Options, _leader.Current);
+        await UpdateConsolesAsync(options, leader?.Name == check.Status.Name ? check.Status.LastCluster : null);
+        if (options is null)
+        {
+            return [];
+        }
+
+        var server = SqlAddress.FromConnUrl(leader?.ConnUrl);
+        var reports = await Task.WhenAll(
+            _consoles.Select(console =>
+                new PoolerCheck(console.Address, options).RunAsync(console, server, CancellationToken.None)
+            )
+        );
+        await ResumeAbandonedPausesAsync(reports, options);
+        var routes = _consoles.Zip(reports, (console, report) =>
+            (report.Findings.Select(finding => Rate(finding) with { Host = console.Address.Host }), report.HasClients)
+        );
+        var carriesWrites = check.IsLeader || options.DatabasesFile is not null;
+        var local = service.LocalProblem is { } problem
+            ? problem.ForRole(carriesWrites) with
+            {
+                Peer = leader?.Name.Value,
+            }
+            : null;
+        return RedundantRoutes
+            .Judge([.. routes])
+            .Append(local)
+            .Append(CheckPoolSizes([.. reports.SelectMany(report => report.Databases)], check.Commands))
+            .OfType<Finding>()
+            .Where(finding => finding.Kind != FindingCatalog.PoolerPaused || !IsHandingOver())
+            .DistinctBy(finding => finding.Cause);
+
+        // A list of poolers need not include the local one, which is then a further route.
+        Finding Rate(Finding finding) =>
+            finding.IsFault && finding.Kind == FindingCatalog.PoolerDown && service.Latest is not { IsUp: true }
+                ? finding with
+                {
+                    Severity = Severity.Critical,
+                }
+                : finding;
+    }
+
+    private async Task ResumeAbandonedPausesAsync(PoolerReport[] reports, PgBouncerOptions options)
+    {
+        var earlier = _markedSince;
+        _markedSince = [];
+        foreach (var (console, report) in _consoles.Zip(reports))
+        {
+            if (report.Settings is null || context.OutageMark.Find(report.Settings) is not { } mark || IsHandingOver())
+            {
+                continue;
+            }
+
+            _markedSince[console] = earlier.GetValueOrDefault(console, context.Now);
+            if (context.Now >= _markedSince[console] + TakeoverDelay)
+            {
+                await ResumeAsync(console, mark, options);
+            }
+        }
+    }
+
+    private async Task ResumeAsync(PgBouncerConsole console, string mark, PgBouncerOptions options)
+    {
+        try
+        {
+            var names =
+                from database in await console.GetDatabasesAsync(CancellationToken.None)
+                where database.IsPaused && options.Selects(database.Name) && OutageMark.Covers(mark, database)
+                select database.Name;
+            await console.ResumeAsync(names, CancellationToken.None);
+            await console.RetryServerLoginsAsync();
+            await context.OutageMark.WriteAsync(console, mark: null);
+            PgBouncerLog.ResumedAfterOutage(context.Logger, console.Address);
+        }
+        catch (PgBouncerException e)
+        {
+            PgBouncerLog.Problem(context.Logger, e.Message);
+        }
+    }
+
+    /// <summary>The key outlasts its limit while one of its poolers is unreachable.</summary>
+    private bool IsHandingOver() =>
+        _leader.Current is null
+        || (context.Cluster?.PoolerPause is { } pause && context.Clock.GetUtcNow() - pause.StartedAt < pause.Limit);
+
+    /// <param name="cluster">Null unless this member is the leader.</param>
+    private async Task UpdateConsolesAsync(PgBouncerOptions? options, ClusterState? cluster)
+    {
+        var wanted = options is null || cluster is null ? [] : CreateConsoles(options, cluster);
+        var hasSameAddresses = wanted
+            .Select(console => console.Address)
+            .SequenceEqual(_consoles.Select(console => console.Address));
+        if (!hasSameAddresses || !ReferenceEquals(options, _consoleOptions))
+        {
+            await Task.WhenAll(_consoles.Select(console => console.DisposeAsync().AsTask()));
+            (_consoles, _consoleOptions) = (wanted, options);
+        }
+    }
+
+    private List<PgBouncerConsole> CreateConsoles(PgBouncerOptions options, ClusterState cluster)
+    {
+        // The local pooler is not added to a list that may have it under another name: it would count twice.
+        SqlAddress[] local = options.Address is null ? [] : [options.Address];
+        var addresses = options.PausesPoolers ? PoolerPauser.GetAddresses(options, cluster) : local;
+        return [.. addresses.Select(address => context.CreateConsole(address, options))];
+    }
+
+    private Finding? CheckPoolSizes(List<PooledDatabase> databases, AdviceCommands commands)
+    {
+        if (databases.Count == 0)
+        {
+            return null;
+        }
+
+        var parameters = postgres.Configuration.GetParameters(isPrimary: true);
+        var limit = Read("max_connections");
+        var reserved =
+            (Read("superuser_reserved_connections") ?? DefaultSuperuserConnections)
+            + (Read("reserved_connections") ?? 0);
+        var capacity = databases.Sum(database => (long)database.Capacity);
+        var open = databases.Sum(database => database.Connections);
+        if (Math.Max(capacity, open) + reserved <= limit)
+        {
+            return null;
+        }
+
+        var (kind, cause) =
+            open + reserved >= limit * NearlyAll
+                ? (FindingCatalog.PoolerExhaustsServer, "PgBouncer's pools exceed max_connections, and use it up")
+                : (FindingCatalog.PoolerPoolsTooLarge, "PgBouncer's pools together exceed max_connections");
+        return kind.Warning(
+            cause,
+            $"{databases.Count} pools allow {capacity} connections to the primary, and {open} are open; "
+                + $"max_connections is {limit}, of which {reserved} are reserved",
+            "Lower pool_size or max_db_connections in PgBouncer, or raise max_connections and restart the members.",
+            commands.SetParameter("max_connections", $"{Math.Max(capacity, open) + reserved + SpareConnections}")
+        );
+
+        long? Read(string name) => ValueParsers.ParseInteger(parameters.GetValueOrDefault(name));
+    }
+}

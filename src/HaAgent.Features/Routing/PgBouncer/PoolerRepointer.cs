@@ -1,0 +1,301 @@
+using HaAgent.Core.Node;
+using HaAgent.Features.Routing.EarlyTakeover;
+using HaAgent.Hosting.AgentProcess;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Values;
+using HaAgent.Postgres.Connections.Sql;
+
+namespace HaAgent.Features.Routing.PgBouncer;
+
+/// <summary>Probes the pooler on this host, and keeps it pointed to the leader. Not thread-safe.</summary>
+/// <param name="wake">Requests a call of <see cref="UpdateAsync"/>.</param>
+internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions options, SqlAddress address, Action wake)
+    : IAsyncDisposable
+{
+    /// <summary>How often a reload is repeated while it has no effect.</summary>
+    private static readonly TimeSpan ReloadRetryInterval = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long a pool may stay occupied while the kernel is about to close its connections.</summary>
+    private static readonly TimeSpan TcpTimeoutGrace = TimeSpan.FromSeconds(5);
+
+    /// <summary>How long <c>server_login_retry</c> is suspended while the clients reconnect after a takeover.</summary>
+    private static readonly TimeSpan ReconnectPeriod = TimeSpan.FromSeconds(1);
+
+    private readonly DeposedLeaderDetector _takeovers = new();
+    private readonly PgBouncerConsole _console = context.CreateConsole(address, options);
+
+    /// <summary>The databases that a reload has moved. Any other has a fixed server.</summary>
+    private readonly HashSet<string> _following = [];
+    private Instant _mayReloadAt;
+    private Instant _repointedAt;
+    private bool _hasFileChanged;
+    private bool _mayUseFormerLeader;
+    private TakeoverStage _takeover;
+    private PoolerTarget? _applied;
+    private string? _loggedProblem;
+
+    /// <summary>What remains to be done after an early takeover.</summary>
+    private enum TakeoverStage
+    {
+        None,
+        Disconnect,
+        RetryLogins,
+    }
+
+    public PgBouncerOptions Options => options;
+
+    /// <summary>The last leader that accepted writes. The pooler keeps its address while there is none.</summary>
+    public PoolerTarget? Target { get; set; }
+
+    /// <summary>What the last update has found; null if it has succeeded.</summary>
+    public Finding? Problem { get; private set; }
+
+    /// <summary>The pooler's <c>logfile</c>, which is read again after each failure; null if it is unknown.</summary>
+    public string? LogFile { get; private set; }
+
+    /// <summary>
+    /// Completes when the pooler closes its console. Null unless the last update has left nothing to wait for or retry.
+    /// </summary>
+    public Task? EndOfRest { get; private set; }
+
+    private OutagePause Outage => field ??= new(context, options, _console, wake);
+
+    /// <summary>
+    /// Corrects the database file and reloads the pooler if necessary, and returns the pooler's state.
+    /// </summary>
+    public async Task<PoolerReading> UpdateAsync(CancellationToken cancellationToken)
+    {
+        EndOfRest = null;
+        var previous = Target;
+        Target = context.FindTarget() ?? Target;
+        _takeover = _takeovers.Observe(context.Cluster) is null ? _takeover : TakeoverStage.Disconnect;
+        var isMonitoredOnly = options.DatabasesFile is null;
+        using var step = Target == previous || isMonitoredOnly ? null : context.Progress?.Begin();
+        try
+        {
+            if (_takeover == TakeoverStage.RetryLogins)
+            {
+                // PgBouncer counts a server login that RELOAD or KILL has interrupted as a failure.
+                _takeover = TakeoverStage.None;
+                await _console.RetryServerLoginsAsync(ReconnectPeriod);
+            }
+
+            // Write the file first, so that a pooler that is down starts with the right address.
+            var (entries, problem) = UpdateFile();
+            var databases = await _console.PollDatabasesAsync(cancellationToken);
+            if (problem is null && !isMonitoredOnly && Target is { } target)
+            {
+                problem = await ApplyAsync(target, entries, databases, cancellationToken);
+            }
+
+            await Outage.ResumeIfDueAsync(cancellationToken);
+            if (LogFile is null || Problem is not null)
+            {
+                var settings = await _console.GetSettingsAsync(cancellationToken);
+                await _console.RestoreSettingsAsync(settings, cancellationToken);
+                LogFile = settings.GetValueOrDefault("logfile", "");
+            }
+
+            Report(problem);
+            Problem = problem is null ? null : CreateCheck().ReportNotRepointed(problem);
+            var isSettled = problem is null && !_mayUseFormerLeader && !Outage.IsActive;
+            var hasSameLeader = previous is not null && context.FindTarget() == previous;
+            EndOfRest = isSettled && hasSameLeader ? _console.WaitForInputAsync() : null;
+            return new PoolerReading(
+                IsUp: true,
+                FollowsLeader: isMonitoredOnly || (problem is null && Target is not null)
+            );
+        }
+        catch (PgBouncerException e)
+        {
+            Report(e.Message);
+            Problem = CreateCheck().ReportFailure(e);
+            return new PoolerReading(IsUp: !e.IsUnreachable, FollowsLeader: isMonitoredOnly && !e.IsUnreachable);
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Outage.DisposeAsync();
+        await _console.DisposeAsync();
+    }
+
+    private PoolerCheck CreateCheck() => new(context.GetListedAddress(address, options), options);
+
+    private (IReadOnlyList<string> Entries, string? Problem) UpdateFile()
+    {
+        if (options.DatabasesFile is not { } path || Target is not { } target)
+        {
+            return ([], null);
+        }
+
+        try
+        {
+            var (entries, hasChanged) = new PgBouncerDatabasesFile(path, options.Databases).PointTo(target.Server);
+            _hasFileChanged |= hasChanged;
+            return (entries, null);
+        }
+        catch (PgBouncerException e)
+        {
+            return ([], e.Message);
+        }
+    }
+
+    /// <summary>Reloads the pooler if it does not use the file's content.</summary>
+    /// <returns>A message if the pooler still does not point to the target; otherwise null.</returns>
+    private async Task<string?> ApplyAsync(
+        PoolerTarget target,
+        IReadOnlyList<string> entries,
+        IReadOnlyList<PooledDatabase> databases,
+        CancellationToken cancellationToken
+    )
+    {
+        if (options.PausesPoolers)
+        {
+            await Outage.PauseIfDownAsync(target.Server, databases, cancellationToken);
+        }
+
+        // The console does not show the fallback entry, and an earlier process may have died before its reload.
+        var isFallbackUnverified = _applied is null && entries.Contains(PgBouncerDatabasesFile.Fallback);
+        var isOutdated = isFallbackUnverified || FindOutdatedEntry(target, entries, databases) is not null;
+        if (_hasFileChanged || (isOutdated && context.Now >= _mayReloadAt))
+        {
+            var resumed = await FindPausedByFormerLeaderAsync(target, databases, cancellationToken);
+            var afterOutage = Outage.DueDatabases;
+            await _console.ReloadAsync(resumed.Union(afterOutage), cancellationToken);
+            if (afterOutage is not [])
+            {
+                await Outage.FinishAsync();
+            }
+
+            (_hasFileChanged, _mayReloadAt) = (false, context.Now + ReloadRetryInterval);
+            var before = databases.Select(database => (database.Name, database.Server));
+            databases = await _console.GetDatabasesAsync(cancellationToken);
+            var moved = databases.ExceptBy(before, database => (database.Name, database.Server));
+            _following.UnionWith(entries.Concat(moved.Select(database => database.Name)));
+        }
+
+        if (FindOutdatedEntry(target, entries, databases) is { } entry)
+        {
+            return $"PgBouncer at {address} has not loaded the database {entry} from {options.DatabasesFile}. "
+                + "Check that pgbouncer.ini includes this file, and has no later entry with that name";
+        }
+
+        _mayReloadAt = Instant.Zero;
+        if (_applied != target)
+        {
+            _mayUseFormerLeader |= _applied is not null && _applied.Name != target.Name;
+            (_applied, _repointedAt) = (target, context.Now);
+            PgBouncerLog.Repointed(context.Logger, address, target.Name, target.Server);
+        }
+
+        if (_mayUseFormerLeader)
+        {
+            _mayUseFormerLeader = !await TryDisconnectFromFormerLeaderAsync(target, databases, cancellationToken);
+            if (_takeover == TakeoverStage.Disconnect && !_mayUseFormerLeader)
+            {
+                _takeover = TakeoverStage.RetryLogins;
+                wake();
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// Returns the databases that a former leader has paused in this pooler, and that a reload will point to the
+    /// target. The target cannot have paused them again, because it pauses only databases that point to it.
+    /// </summary>
+    private async Task<IEnumerable<string>> FindPausedByFormerLeaderAsync(
+        PoolerTarget target,
+        IReadOnlyList<PooledDatabase> databases,
+        CancellationToken cancellationToken
+    )
+    {
+        if (context.Cluster?.PoolerPause is not { } pause || pause.Leader == target.Name)
+        {
+            return [];
+        }
+
+        var isLocal = await Task.WhenAll(pause.Poolers.Select(pooler => IsLocalAsync(pooler, cancellationToken)));
+        var outdated = databases.Where(database => database.Server != target.Server).Select(database => database.Name);
+
+        // If the entry is not certain, for example behind NAT, PoolerResumer resumes the databases after the reload.
+        return pause.Poolers.Where((_, index) => isLocal[index]).ToList() is [var entry]
+            ? entry.Databases.Intersect(outdated)
+            : [];
+    }
+
+    private async Task<bool> IsLocalAsync(PausedPooler pooler, CancellationToken cancellationToken) =>
+        SqlAddress.Parse(pooler.Address) is { } listed
+        && listed.Port == address.Port
+        && (await HostAddresses.ResolveAsync(listed.Host, cancellationToken)).Any(HostAddresses.IsLocalAddress);
+
+    /// <summary>
+    /// A server that was stopped has closed its connections. Connections that are still in use lead to a lost or frozen
+    /// host, and would fill the pool until TCP times out.
+    /// </summary>
+    /// <returns>False if the step must be repeated later.</returns>
+    private async Task<bool> TryDisconnectFromFormerLeaderAsync(
+        PoolerTarget target,
+        IReadOnlyList<PooledDatabase> databases,
+        CancellationToken cancellationToken
+    )
+    {
+        var following = databases
+            .Where(database => database.Server == target.Server && !database.IsPaused)
+            .Select(database => database.Name)
+            .Where(_following.Contains);
+        var isComplete = true;
+        foreach (var name in following.Intersect(await _console.GetObsoleteDatabasesAsync(cancellationToken)))
+        {
+            if (await _console.TryDisconnectObsoleteAsync(name, cancellationToken))
+            {
+                PgBouncerLog.DisconnectedObsolete(context.Logger, name);
+            }
+            else if (
+                !await MayTimeOutSoonAsync(cancellationToken)
+                && await _console.TryDisconnectAsync(name, cancellationToken)
+            )
+            {
+                PgBouncerLog.Disconnected(context.Logger, name);
+            }
+            else
+            {
+                isComplete = false;
+            }
+        }
+
+        return isComplete;
+    }
+
+    /// <summary>An early takeover ends long before any TCP timeout.</summary>
+    private async Task<bool> MayTimeOutSoonAsync(CancellationToken cancellationToken) =>
+        _takeover != TakeoverStage.Disconnect
+        && context.Now < _repointedAt + TcpTimeoutGrace
+        && (await _console.GetSettingsAsync(cancellationToken)).GetValueOrDefault("tcp_user_timeout", "0") != "0";
+
+    private static string? FindOutdatedEntry(
+        PoolerTarget target,
+        IReadOnlyList<string> entries,
+        IReadOnlyList<PooledDatabase> databases
+    ) =>
+        entries
+            .Except(databases.Where(database => database.Server == target.Server).Select(database => database.Name))
+            .FirstOrDefault(name => name != PgBouncerDatabasesFile.Fallback);
+
+    private void Report(string? problem)
+    {
+        if (problem is not null && problem != _loggedProblem)
+        {
+            PgBouncerLog.Problem(context.Logger, problem);
+        }
+        else if (problem is null && _loggedProblem is not null)
+        {
+            PgBouncerLog.Recovered(context.Logger, address);
+        }
+
+        _loggedProblem = problem;
+    }
+}

@@ -1,0 +1,166 @@
+using System.Net.Sockets;
+using System.Text;
+using HaAgent.Model.Values;
+using HaAgent.Postgres.Connections.Sql;
+
+namespace HaAgent.Features.Routing.PgBouncer;
+
+/// <summary>Notices at once when a PostgreSQL server stops, by keeping a connection that never logs in.</summary>
+/// <remarks>See docs/adr/0073-pause-during-an-outage.md.</remarks>
+internal sealed class ServerWatch : IAsyncDisposable
+{
+    /// <summary>Shorter than the default <c>authentication_timeout</c>, at which the server disconnects.</summary>
+    private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromSeconds(50);
+
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MinRetryDelay = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(1);
+
+    private readonly PoolerContext _context;
+    private readonly Action _onChange;
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly Task _watching;
+    private volatile bool _isDown;
+
+    /// <param name="onChange">Called on the thread pool after <see cref="IsDown"/> has changed.</param>
+    public ServerWatch(SqlAddress server, PoolerContext context, Action onChange)
+    {
+        (Server, _context, _onChange) = (server, context, onChange);
+        _watching = context.RunInBackground(WatchAsync);
+    }
+
+    public SqlAddress Server { get; }
+
+    /// <summary>
+    /// Whether a connection has broken, and the server has accepted none since. False for a server that is only slow,
+    /// or that this process has never reached.
+    /// </summary>
+    public bool IsDown => _isDown;
+
+    /// <summary>Whether an error, such as a lack of file descriptors, has ended the watch.</summary>
+    public bool HasFailed => _watching.IsCompleted;
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stopping.CancelAsync();
+        await _watching;
+        _stopping.Dispose();
+    }
+
+    private async Task WatchAsync()
+    {
+        var (wasReached, delay) = (false, MinRetryDelay);
+        while (true)
+        {
+            // An idle connection to a server that is starting or stopping would delay the exit of its postmaster.
+            var isAccepting = await PingAsync();
+            wasReached |= isAccepting == true;
+            Report(wasReached && (!isAccepting ?? _isDown));
+            var retryAt = _context.Now + delay;
+            if (isAccepting == true)
+            {
+                delay = MinRetryDelay;
+                retryAt = _context.Now + MaxRetryDelay;
+                Report(await StayConnectedAsync() is not (SocketError.Success or SocketError.ConnectionReset));
+            }
+
+            await Task.Delay(retryAt.DelayFrom(_context.Now), _context.Clock, _stopping.Token);
+            delay = delay < MaxRetryDelay ? delay * 1.1 : delay;
+        }
+    }
+
+    private void Report(bool isDown)
+    {
+        if (Interlocked.Exchange(ref _isDown, isDown) != isDown)
+        {
+            _onChange();
+        }
+    }
+
+    /// <summary>Like <c>pg_isready</c>, counts a rejected login as accepting. Null if there is no response.</summary>
+    private async Task<bool?> PingAsync()
+    {
+        using var socket = CreateSocket();
+        var (response, length) = (new byte[256], 0);
+        var error = await TryAsync(ResponseTimeout, async token =>
+        {
+            await socket.ConnectAsync(Server.Host, Server.Port, token);
+            await socket.SendAsync(ServerPing.StartupMessage, token);
+            length = await socket.ReceiveAsync(response, token);
+        });
+        var cannotConnectNow = Encoding.ASCII.GetString(response).Contains("\0C57P03", StringComparison.Ordinal);
+        return error is SocketError.Success or SocketError.ConnectionRefused or SocketError.ConnectionReset
+            ? length > 0 && !cannotConnectNow
+            : null;
+    }
+
+    /// <returns>The error that has ended an established connection, if any.</returns>
+    private async Task<SocketError> StayConnectedAsync()
+    {
+        Socket? current = null;
+        try
+        {
+            while (true)
+            {
+                if (await TryConnectAsync() is { } next)
+                {
+                    current?.Dispose();
+                    current = next;
+                }
+
+                var end = current is null
+                    ? SocketError.Success
+                    : await TryAsync(ConnectionLifetime, token => current.ReceiveAsync(new byte[1], token).AsTask());
+                if (end is { } error)
+                {
+                    return error;
+                }
+            }
+        }
+        finally
+        {
+            current?.Dispose();
+        }
+    }
+
+    private async Task<Socket?> TryConnectAsync()
+    {
+        var socket = CreateSocket();
+        if (
+            await TryAsync(ResponseTimeout, token => socket.ConnectAsync(Server.Host, Server.Port, token).AsTask())
+            != SocketError.Success
+        )
+        {
+            socket.Dispose();
+            return null;
+        }
+
+        // The kernel reports a lost host within four seconds.
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 1);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 1);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, 3);
+        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+        return socket;
+    }
+
+    private static Socket CreateSocket() => new(SocketType.Stream, ProtocolType.Tcp);
+
+    /// <returns>Null if the timeout has passed.</returns>
+    private async Task<SocketError?> TryAsync(TimeSpan timeout, Func<CancellationToken, Task> operation)
+    {
+        using var scope = new TimeoutScope(timeout, _context.Clock, _stopping.Token);
+        try
+        {
+            await operation(scope.Token);
+            return SocketError.Success;
+        }
+        catch (SocketException e)
+        {
+            return e.SocketErrorCode;
+        }
+        catch (OperationCanceledException) when (!_stopping.IsCancellationRequested)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,183 @@
+using HaAgent.Features.Health.Scheduling;
+using HaAgent.Hosting.Extensibility;
+using HaAgent.Hosting.Rest.Metrics;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Operations;
+using HaAgent.Model.Settings;
+using HaAgent.Runtime.Status;
+
+namespace HaAgent.Features.Runbooks.Backup;
+
+/// <summary>On the leader, judges the last backup in the repository, and the last restore test.</summary>
+internal sealed class BackupCheck(FeatureContext agent)
+{
+    /// <summary>A check must end within 7 s. The judgment of a large repository continues in the background.</summary>
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
+
+    /// <summary>To limit the requests, a slow judgment is repeated only after this multiple of its duration.</summary>
+    private const int SlowIntervalFactor = 20;
+
+    private volatile BackupInfo? _latest;
+
+    /// <summary>A judgment that has exceeded <see cref="MaxWait"/>. While it is set, no other one starts.</summary>
+    private Judgment? _slow;
+
+    /// <summary>The last judgment that has ended. It is reported, with its age, while a slow one is set.</summary>
+    private Judgment? _finished;
+
+    public async Task<IEnumerable<Finding>> RunAsync(CheckContext check)
+    {
+        var tool = new BackupTool(agent.Postgres.Context, check.Options.Local.Root);
+        if (!check.IsLeader || !tool.CanList)
+        {
+            _latest = null;
+            Finding[] facts =
+            [
+                FindingCatalog.BackupMissing.Ok("base backups are not checked"),
+                FindingCatalog.RestoreTestOld.Ok(
+                    "no restore test runs without pgBackRest or haagent.backup.list_command"
+                ),
+                FindingCatalog.BackupUnusable.Ok("not checked: the continuity of the WAL archive"),
+            ];
+            return check.IsLeader ? facts : [];
+        }
+
+        try
+        {
+            var verdicts = await JudgeAsync(tool);
+            _latest = verdicts.Find(verdict => verdict.Defect is null)?.Backup;
+            var findings = RepositoryFindings.Describe(verdicts, check.Commands).ToList();
+            findings.Add(JudgeTest(check.Status.LastCluster?.Operations, check));
+            return _latest is { } latest ? findings.Append(JudgeAge(latest.FinishedAt, check)) : findings;
+        }
+        catch (StepFailedException e)
+        {
+            const string Cause = "the backup repository cannot be read";
+            var finding = FindingCatalog.BackupMissing.Warning(
+                Cause,
+                e.Message,
+                "Check the backup tool.",
+                check.Commands.ListBackups()
+            );
+            return [finding.WithDetail(e.Outcome.Detail)];
+        }
+    }
+
+    public void WriteMetrics(MetricsWriter metrics, NodeStatus status)
+    {
+        Write("haagent_backup_timestamp_seconds", "When the last backup finished.", _latest?.FinishedAt);
+        Write(
+            "haagent_restore_test_timestamp_seconds",
+            "When the last successful restore test began.",
+            status.LastCluster?.Operations.VerifiedAt
+        );
+
+        void Write(string metric, string help, DateTimeOffset? time)
+        {
+            if (time?.ToUnixTimeSeconds() is { } seconds)
+            {
+                metrics.WriteGauge(metric, help, seconds);
+            }
+        }
+    }
+
+    private async Task<List<BackupVerdict>> JudgeAsync(BackupTool tool)
+    {
+        var (now, timeout) = (agent.Clock.GetUtcNow(), Task.Delay(MaxWait, agent.Clock));
+        var backups = await tool.ListAsync(CancellationToken.None);
+        if (backups is not [.., var last])
+        {
+            return [];
+        }
+
+        if (_slow is { Duration.IsCompleted: true } slow)
+        {
+            var isRecent = now - slow.StartedAt < await slow.Duration * SlowIntervalFactor;
+            _finished = slow;
+            _slow = slow.LastLabel == last.Label && isRecent ? slow : null;
+        }
+
+        if (_slow is null)
+        {
+            var verdicts = tool.JudgeLatestAsync(backups, CancellationToken.None);
+            var started = new Judgment(last.Label, now, verdicts, MeasureAsync(verdicts));
+            if (await Task.WhenAny(started.Verdicts, timeout) != timeout)
+            {
+                _finished = started;
+                return await started.Verdicts;
+            }
+
+            _slow = started;
+        }
+
+        if (_finished is not { } finished || finished.LastLabel != last.Label)
+        {
+            return [new(last) { NotChecked = ["the backup and the WAL archive, which are still being listed"] }];
+        }
+
+        var changes = $"the repository's changes of the last {FormatAge(finished.StartedAt)}";
+        return (await finished.Verdicts).ConvertAll(old => old with { NotChecked = [.. old.NotChecked, changes] });
+    }
+
+    private async Task<TimeSpan> MeasureAsync(Task work)
+    {
+        var start = agent.Clock.GetTimestamp();
+        await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return agent.Clock.GetElapsedTime(start);
+    }
+
+    private Finding JudgeAge(DateTimeOffset time, CheckContext check) =>
+        IsOld(time, check)
+            ? FindingCatalog.BackupOld.Warning(
+                "the last backup is older than haagent.backup.max_age",
+                FormatAge(time),
+                "Take a backup, and check haagent.backup_schedule.",
+                check.Commands.CreateBackup()
+            )
+            : FindingCatalog.BackupOld.Ok($"the last backup is {FormatAge(time)} old");
+
+    private Finding JudgeTest(OperationRecords? record, CheckContext check)
+    {
+        var command = check.Commands.VerifyBackup();
+        var isScheduled = BackupScheduleSchema.Verify.ReadOrDefault(agent.Settings.Dynamic) is not null;
+        return record switch
+        {
+            { Backups.VerifyObstacle: { } obstacle } when isScheduled => FindingCatalog.RestoreTestOld.Warning(
+                "the scheduled restore test could not begin",
+                obstacle,
+                "Remove the cause, and run a test.",
+                command
+            ),
+            { VerifiedAt: { } time } when isScheduled && IsOld(time, check) => FindingCatalog.RestoreTestOld.Warning(
+                "the last restore test is older than haagent.backup.max_age",
+                FormatAge(time),
+                "Run a test, and check haagent.backup_schedule.",
+                command
+            ),
+            { VerifiedAt: { } time } => FindingCatalog.RestoreTestOld.Ok(
+                $"a restore test last worked {FormatAge(time)} ago"
+            ),
+            _ when check.Status.Settings.Standby is not null => FindingCatalog.RestoreTestOld.Ok(
+                "no restore test runs in a standby cluster"
+            ),
+            _ when isScheduled => FindingCatalog.RestoreTestOld.Ok("the scheduled restore test has not run yet"),
+            _ => FindingCatalog.RestoreTestOld.Ok(
+                "no restore test runs, because haagent.backup_schedule.verify is not set"
+            ),
+        };
+    }
+
+    private bool IsOld(DateTimeOffset time, CheckContext check) =>
+        agent.Clock.GetUtcNow() - time > BackupSchema.MaxAge.Read(check.Options.Local.Root);
+
+    private string FormatAge(DateTimeOffset time) =>
+        Quantities.FormatSeconds((agent.Clock.GetUtcNow() - time).TotalSeconds);
+
+    private sealed record Judgment(
+        string LastLabel,
+        DateTimeOffset StartedAt,
+        Task<List<BackupVerdict>> Verdicts,
+        Task<TimeSpan> Duration
+    );
+}

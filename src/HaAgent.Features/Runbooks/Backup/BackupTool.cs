@@ -1,0 +1,547 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Operations;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Platform.Processes;
+using HaAgent.Postgres.Server.Monitoring;
+using HaAgent.Postgres.Wal.Archiving;
+using HaAgent.Postgres.Wal.Files;
+using static HaAgent.Postgres.Wal.Archiving.PgBackRestCommand;
+
+namespace HaAgent.Features.Runbooks.Backup;
+
+/// <summary>Runs pgBackRest, or the commands that replace it.</summary>
+/// <remarks>A failure is a <see cref="StepFailedException"/>.</remarks>
+public sealed partial class BackupTool : IBackups
+{
+    private const string ShowWarnings = "--log-level-console=warn";
+    private const string UntestedBackup = "a restore of the new backup";
+    private const string UnlistedBackup = "the new backup, because haagent.backup.list_command is not set";
+    private const int MaxWarnings = 20;
+    private const int WrongHostExitCode = 72;
+    private const int MissingStanzaStatus = 1;
+    private const int NoBackupStatus = 2;
+    private const int MissingInfoFileStatus = 3;
+
+    /// <summary>The first version of pgBackRest that can send a backup to a repository host.</summary>
+    private static readonly Version RemoteBackupVersion = new(2, 55);
+
+    private readonly ServerContext _context;
+    private readonly JsonObject _settings;
+
+    internal BackupTool(ServerContext context, JsonObject settings) => (_context, _settings) = (context, settings);
+
+    public bool CanList => (BackupSchema.List.Read(_settings) ?? FindPgBackRest()) is not null;
+
+    public bool CanCreate => (CreateCommand ?? FindPgBackRest()) is not null;
+
+    /// <summary>The warnings of the commands that have succeeded.</summary>
+    internal List<string> Warnings { get; } = [];
+
+    internal bool UsesPgBackRest => FindPgBackRest() is not null;
+
+    internal bool RestoresWithPgBackRest => BackupSchema.Restore.Read(_settings) is null;
+
+    /// <summary>The cluster whose backups are listed; null for that of the data directory.</summary>
+    internal string? SystemIdentifier { get; set; }
+
+    private bool IsSuspended => _context.Configuration.IsArchivingSuspended;
+
+    private string[]? CreateCommand => IsSuspended ? null : BackupSchema.Create.Read(_settings);
+
+    private string[] PgBackRest =>
+        FindPgBackRest()
+        ?? throw new StepFailedException(
+            IsSuspended
+                ? "haagent.suspend_archiving is set, because the repository belongs to another cluster"
+                : "archive_command does not call pgBackRest, and haagent.backup has no command instead"
+        );
+
+    /// <summary>Returns the backups of this cluster, the oldest first.</summary>
+    public async Task<BackupInfo[]> ListAsync(CancellationToken cancellationToken)
+    {
+        var custom = BackupSchema.List.Read(_settings);
+        var output = await (
+            custom is null ? QueryAsync(["info"], cancellationToken) : RunAsync(custom, ListTimeout, cancellationToken)
+        );
+        var backups = custom is null
+            ? ParseInfo(output)
+            : JsonInput.Deserialize(output, OperationJson.Default.BackupInfoArray);
+        return backups?.OrderBy(backup => backup.FinishedAt).ToArray()
+            ?? throw new StepFailedException(
+                "the backup repository cannot be listed",
+                PrintableText.Excerpt(output, 1000)
+            );
+    }
+
+    /// <summary>Like <see cref="ListAsync"/>, with <see cref="BackupInfo.Status"/>.</summary>
+    /// <param name="timeline">That of the last primary; may be unknown.</param>
+    public async Task<BackupInfo[]> ListWithStatusAsync(Timeline timeline, CancellationToken cancellationToken)
+    {
+        var backups = await ListAsync(cancellationToken);
+        var expected = await RepositoryReader.AskServerAsync(_context, timeline, cancellationToken);
+        return await new RepositoryReader(_context, this, backups, expected)
+            .JudgeAsync(backups, cancellationToken)
+            .Select(verdict => verdict.Backup with { Status = verdict.Status })
+            .Reverse()
+            .ToArrayAsync(cancellationToken);
+    }
+
+    /// <summary>Judges the backups in the local server's history, from the newest to the first usable one.</summary>
+    /// <param name="backups">The result of <see cref="ListAsync"/>.</param>
+    public async Task<List<BackupVerdict>> JudgeLatestAsync(BackupInfo[] backups, CancellationToken cancellationToken)
+    {
+        var expected = await RepositoryReader.AskServerAsync(_context, Timeline.Unknown, cancellationToken);
+        string[] skipped = expected.Flushed.IsKnown ? [] : ["the end of the WAL archive"];
+        var reader = new RepositoryReader(_context, this, backups, expected);
+        var all = reader.JudgeAsync(backups, cancellationToken);
+        var verdicts = new List<BackupVerdict>();
+        await foreach (var verdict in all.Where(verdict => !verdict.IsOutsideHistory))
+        {
+            verdicts.Add(verdict with { NotChecked = [.. verdict.NotChecked, .. skipped] });
+            if (verdict.Defect is null)
+            {
+                verdicts[^1] = await reader.AddRisksAsync(verdicts[^1], cancellationToken);
+                break;
+            }
+        }
+
+        return verdicts;
+    }
+
+    /// <summary>Checks that there is a tool, and that it can read its repository if it can list it.</summary>
+    public Task CheckAsync(CancellationToken cancellationToken) =>
+        CanList || CreateCommand is null ? ListAsync(cancellationToken) : Task.CompletedTask;
+
+    public async Task<bool?> NeedsRepositoryHostAsync(CancellationToken cancellationToken)
+    {
+        if (CreateCommand is not null || !UsesPgBackRest)
+        {
+            return false;
+        }
+
+        try
+        {
+            // The help shows the value in effect, whether it comes from a file, the environment or an argument.
+            var help = await QueryAsync(["help", "info", "repo-host"], cancellationToken);
+            var backsUpRemotely =
+                Version.TryParse(VersionNumber().Match(help).Value, out var version) && version >= RemoteBackupVersion;
+            return !backsUpRemotely && GetCurrentValue(help) != "";
+        }
+        catch (StepFailedException)
+        {
+            return null;
+        }
+    }
+
+    public Task<bool> IsArchivingAsync(CancellationToken cancellationToken) =>
+        new ArchiveCheck(_context, this).IsWorkingAsync(cancellationToken);
+
+    public Task<bool> ArchiveWalAsync(string restorePoint, CancellationToken cancellationToken) =>
+        new ArchiveCheck(_context, this).ArchiveAsync(restorePoint, cancellationToken);
+
+    public async Task<StepOutcome> FindBackupAsync(ClusterGeneration generation, CancellationToken cancellationToken)
+    {
+        if (!CanList)
+        {
+            return new() { NotChecked = UnlistedBackup };
+        }
+
+        var verdicts = await JudgeLatestAsync(await ListAsync(cancellationToken), cancellationToken);
+        return verdicts.FindLast(verdict => IsOfGeneration(verdict.Backup)) switch
+        {
+            null => new("the repository has no backup of the new data"),
+            { Problem: { } problem } => new($"the new data cannot be restored: {problem}"),
+            var verdict => new()
+            {
+                HasBackup = true,
+                Note = "the repository has a backup of the new data",
+                NotChecked = StepOutcome.Join([.. verdict.NotChecked, UntestedBackup]),
+            },
+        };
+
+        // Only pgBackRest's list is limited to this database system, and is sure to have the timeline.
+        bool IsOfGeneration(BackupInfo backup) =>
+            backup.Stored is null ? backup.FinishedAt >= generation.CreatedAt : backup.Timeline >= generation.Timeline;
+    }
+
+    /// <summary>Returns whether pgBackRest verifies the backups on which an incremental one would be based.</summary>
+    /// <remarks>After a timeline switch, pgBackRest compares checksums instead of modification times.</remarks>
+    public async Task<bool> CanExtendLastBackupAsync(CancellationToken cancellationToken)
+    {
+        if (
+            CreateCommand is not null
+            || FindPrior(await ListAsync(cancellationToken), BackupType.Incr) is not { Stored: { } stored } prior
+        )
+        {
+            return false;
+        }
+
+        try
+        {
+            // The exit code is 0 even if files are damaged.
+            string[] options = [.. stored.Parent.GetOptions(), $"--set={prior.Label}", "--output=text", "--verbose"];
+            var report = await RunAsync(
+                [.. PgBackRest, .. options, "verify"],
+                ProcessRunner.UntilStalled,
+                cancellationToken
+            );
+            return HasStatus(prior.Label, "valid") && !stored.References.Any(label => HasStatus(label, "invalid"));
+
+            bool HasStatus(string label, string status) =>
+                report.Contains($"backup: {label}, status: {status}", StringComparison.Ordinal);
+        }
+        catch (StepFailedException)
+        {
+            return false;
+        }
+    }
+
+    public async Task<StepOutcome> CreateAsync(BackupType type, bool mayExpire, CancellationToken cancellationToken)
+    {
+        if (!CanList)
+        {
+            await RunBackupAsync(type, mayExpire, isFirst: false, cancellationToken);
+            return new() { NotChecked = UnlistedBackup };
+        }
+
+        var before = await ListAsync(cancellationToken);
+        string? warning = null;
+        if (
+            FindPrior(before, type) is { } prior
+            && await JudgeAsync(before, prior, cancellationToken) is { IncompleteBackup: { } incomplete }
+        )
+        {
+            // A full backup that the operator has not asked for must not expire an older one.
+            (type, mayExpire) = (BackupType.Full, false);
+            warning = $"a full backup was taken instead, because files of {incomplete} are missing or truncated";
+        }
+
+        // pgBackRest counts an unusable backup toward its retention.
+        if (mayExpire && await JudgeLatestAsync(before, cancellationToken) is [var newest, .., { Defect: null }])
+        {
+            mayExpire = false;
+            warning = $"no backup was expired, because {newest.Problem}";
+        }
+
+        var expiresLater = mayExpire && type == BackupType.Full && await RetainsOneBackupAsync(cancellationToken);
+        await RunBackupAsync(type, mayExpire && !expiresLater, isFirst: before is [], cancellationToken);
+        var after = await ListAsync(cancellationToken);
+        var created = after.ExceptBy(before.Select(Identify), Identify).LastOrDefault()
+            ?? throw new StepFailedException(
+                "the backup command has succeeded, but the repository lists no new backup"
+            );
+        var verdict = await JudgeAsync(after, created, cancellationToken);
+
+        // Damaged pages are a fault of the server, which another attempt would only copy again.
+        var isComplete = verdict is { IsOutsideHistory: false, IncompleteBackup: null, MissingOwnSegment: null };
+        StepFailedException.Require(isComplete, $"{verdict.Problem}");
+        if (expiresLater && verdict.Defect is null)
+        {
+            warning = await ExpireAsync(created, cancellationToken);
+        }
+
+        return new()
+        {
+            Warning = StepOutcome.Join(warning, verdict.Problem),
+            NotChecked = StepOutcome.Join([.. verdict.NotChecked, UntestedBackup]),
+        };
+
+        static (string, DateTimeOffset) Identify(BackupInfo backup) => (backup.Label, backup.FinishedAt);
+    }
+
+    /// <summary>Returns whether pgBackRest would delete all other backups before a new full one is judged.</summary>
+    private async Task<bool> RetainsOneBackupAsync(CancellationToken cancellationToken)
+    {
+        if (CreateCommand is not null)
+        {
+            return false;
+        }
+
+        // A retention that is set for the backup command alone could not be applied later.
+        var retention = await ReadAsync(["help", "expire", "repo-retention-full"], cancellationToken);
+        var isAutomatic = await ReadAsync(["help", "backup", "expire-auto"], cancellationToken);
+        return GetCurrentValue(retention) == "1" && GetCurrentValue(isAutomatic) != "false";
+    }
+
+    /// <summary>Returns the value in pgBackRest's help for an option; empty if the option is not set.</summary>
+    private static string GetCurrentValue(string help) => FirstRepositoryValue().Match(help).Groups["value"].Value;
+
+    /// <summary>Applies the retention of a backup's repository. Returns a warning if that fails.</summary>
+    private async Task<string?> ExpireAsync(BackupInfo backup, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var options = backup.Stored?.Parent.GetOptions() ?? [];
+            await RunAsync(
+                [.. PgBackRest, .. options, "--log-level-console=error", "expire"],
+                ProcessRunner.UntilStalled,
+                cancellationToken
+            );
+            return null;
+        }
+        catch (StepFailedException e)
+        {
+            return $"no backup was expired: {e.Message}";
+        }
+    }
+
+    /// <summary>Returns whether the stanza exists, and has no backup.</summary>
+    /// <remarks>Creating it again would fail while an asynchronous archiver holds its lock.</remarks>
+    private async Task<bool> HasEmptyStanzaAsync(CancellationToken cancellationToken) =>
+        JsonInput
+            .Parse(await QueryAsync(["info"], cancellationToken))
+            .GetItems()
+            .Any(stanza => stanza.GetInteger("status", "code") == NoBackupStatus);
+
+    /// <summary>Returns the backup on which pgBackRest would base a new one in its first repository, or null.</summary>
+    private static BackupInfo? FindPrior(BackupInfo[] backups, BackupType type)
+    {
+        var repository = backups.Min(backup => backup.Stored?.Parent.Repository);
+        return backups
+            .Where(backup => backup.Stored?.Parent.Repository == repository)
+            .LastOrDefault(backup => type == BackupType.Incr || (type == BackupType.Diff && backup.Type == "full"));
+    }
+
+    private async Task<BackupVerdict> JudgeAsync(
+        BackupInfo[] all,
+        BackupInfo backup,
+        CancellationToken cancellationToken
+    )
+    {
+        var expected = await RepositoryReader.AskServerAsync(_context, Timeline.Unknown, cancellationToken);
+        var reader = new RepositoryReader(_context, this, all, expected);
+        return await reader.JudgeAsync([backup], cancellationToken).SingleAsync(cancellationToken);
+    }
+
+    private async Task RunBackupAsync(
+        BackupType type,
+        bool mayExpire,
+        bool isFirst,
+        CancellationToken cancellationToken
+    )
+    {
+        var name = type.ToString().ToLowerInvariant();
+        string[] options = mayExpire ? [] : ["--no-expire-auto"];
+        var custom = CreateCommand;
+        if (custom is null && isFirst && !await HasEmptyStanzaAsync(cancellationToken))
+        {
+            await RunAsync([.. PgBackRest, "stanza-create"], ProcessRunner.UntilStalled, cancellationToken);
+        }
+
+        await RunAsync(
+            Expand(Expand(custom, "%t", name), "%e", mayExpire ? "--expire-auto" : "--no-expire-auto")
+                ?? [.. PgBackRest, $"--type={name}", .. options, ShowWarnings, "backup"],
+            ProcessRunner.UntilStalled,
+            cancellationToken
+        );
+    }
+
+    /// <summary>Restores a backup. Links and tablespaces are redirected away from the server's own.</summary>
+    /// <param name="tablespaces">Directories by OID. Any other tablespace is placed next to the restored data.</param>
+    internal async Task RestoreAsync(
+        string directory,
+        BackupInfo backup,
+        Dictionary<string, string> tablespaces,
+        CancellationToken cancellationToken
+    ) =>
+        await RunAsync(
+            Expand(Expand(BackupSchema.Restore.Read(_settings), "%p", directory), "%l", backup.Label)
+                ??
+                [
+                    .. PgBackRest,
+                    $"--pg1-path={directory}",
+                    $"--set={backup.Label}",
+                    $"--tablespace-map-all={directory}.tablespaces",
+                    .. tablespaces
+                        .Select(entry => $"--tablespace-map={entry.Key}={entry.Value}")
+                        .DefaultIfEmpty("--reset-tablespace-map"),
+                    "--reset-link-map",
+                    "--no-link-all",
+                    "--target-timeline=current", // The agent chooses the timeline, so pgBackRest need not check it.
+                    $"--spool-path={directory}.spool", // A restore empties the spool of asynchronous archiving.
+                    .. await GetPageErrorOptionsAsync(backup, cancellationToken),
+                    ShowWarnings,
+                    "restore",
+                ],
+            ProcessRunner.UntilStalled,
+            cancellationToken
+        );
+
+    /// <summary>Only the operator chooses a backup with page errors, but newer versions would refuse it.</summary>
+    private async Task<string[]> GetPageErrorOptionsAsync(BackupInfo backup, CancellationToken cancellationToken)
+    {
+        var help = backup.Stored is { HasPageErrors: true }
+            ? await ReadAsync(["help", "restore"], cancellationToken)
+            : "";
+        return help.Contains("--checksum-page-error", StringComparison.Ordinal) ? ["--no-checksum-page-error"] : [];
+    }
+
+    /// <summary>Returns the locations of a backup's tablespaces by OID; none for another tool.</summary>
+    internal async Task<Dictionary<string, string>> ListTablespacesAsync(
+        BackupInfo backup,
+        CancellationToken cancellationToken
+    )
+    {
+        var json = RestoresWithPgBackRest
+            ? await QueryAsync([$"--set={backup.Label}", "info"], cancellationToken)
+            : "[]";
+        return JsonInput
+            .Parse(json)
+            .GetItems()
+            .SelectMany(stanza => stanza.GetItems("backup"))
+            .SelectMany(set => set.GetItems("tablespace"))
+            .ToDictionary(
+                tablespace => $"{tablespace.GetField("oid")}",
+                tablespace => tablespace.GetText("destination") ?? ""
+            );
+    }
+
+    /// <summary>Runs a command of pgBackRest that reads from the repository, and returns its output.</summary>
+    internal Task<string> ReadAsync(string[] arguments, CancellationToken cancellationToken) =>
+        RunAsync([.. PgBackRest, "--log-level-console=off", .. arguments], ListTimeout, cancellationToken);
+
+    /// <summary>Checks that pgBackRest knows the version of a stopped server, with a repository next to it.</summary>
+    internal Task CheckVersionAsync(string directory, CancellationToken cancellationToken) =>
+        RunAsync(
+            [
+                PgBackRest[0],
+                "--no-config",
+                "--no-online",
+                "--stanza=check",
+                "--log-level-file=off",
+                $"--pg1-path={directory}",
+                $"--repo1-path={directory}.repository",
+                $"--lock-path={directory}.lock",
+                "stanza-create",
+            ],
+            ListTimeout,
+            cancellationToken
+        );
+
+    internal Task UpgradeStanzaAsync(CancellationToken cancellationToken) =>
+        RunAsync([.. PgBackRest, ShowWarnings, "stanza-upgrade"], ProcessRunner.UntilStalled, cancellationToken);
+
+    /// <summary>Returns a <c>restore_command</c> that shares no spool with the server; null for another tool.</summary>
+    internal string? GetWalCommand(string directory) =>
+        RestoresWithPgBackRest ? PgBackRestCommand.GetRestoreCommand(PgBackRest, directory) : null;
+
+    private static string[]? Expand(string[]? command, string placeholder, string value) =>
+        command?.Select(argument => argument.Replace(placeholder, value, StringComparison.Ordinal)).ToArray();
+
+    /// <summary>Omits the backups from before a major upgrade, and those of another cluster.</summary>
+    private IEnumerable<BackupInfo>? ParseInfo(string json)
+    {
+        if (
+            JsonInput.Parse(json).GetItems().ToList() is not [var stanza]
+            || stanza.GetInteger("status", "code") == UnreadableRepositoryStatus
+        )
+        {
+            return null;
+        }
+
+        var systemId = SystemIdentifier
+            ?? (_context.Readings.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier;
+        return from database in stanza.GetItems("db")
+            where systemId is null || $"{database.GetField("system-id")}" == systemId
+            from backup in stanza.GetItems("backup")
+            where backup.GetInteger("database", "id") == database.GetInteger("id")
+            where backup.GetInteger("database", "repo-key") == database.GetInteger("repo-key")
+            select new BackupInfo(
+                backup.GetText("label") ?? "",
+                DateTimeOffset.FromUnixTimeSeconds(backup.GetInteger("timestamp", "stop") ?? 0),
+                backup.GetText("type") ?? "",
+                backup.GetInteger("info", "size") ?? 0,
+                backup.GetText("archive", "stop") is { Length: 24 } segment
+                    ? WalSegment.ParseTimeline(segment).Value
+                    : 0,
+                Lsn.TryParse(backup.GetText("lsn", "stop"), out var lsn) ? lsn.Value : 0
+            )
+            {
+                Major = (int)(ValueParsers.ParseInteger(database.GetText("version")) ?? 0),
+                Stored = ParseStoredBackup(stanza, database, backup),
+            };
+    }
+
+    private static StoredBackup ParseStoredBackup(JsonElement stanza, JsonElement database, JsonElement backup)
+    {
+        var (name, repositories) = (stanza.GetText("name"), stanza.GetItems("repo").ToList());
+        var isUnreadable = repositories.Exists(repo => repo.GetInteger("status", "code") == UnreadableRepositoryStatus);
+        var archives =
+            from other in stanza.GetItems("db")
+            where $"{other.GetField("system-id")}" == $"{database.GetField("system-id")}"
+            select Locate(other, $"archive/{name}/{other.GetText("version")}-{other.GetInteger("id")}");
+        return new(
+            Locate(database, $"backup/{name}"),
+            [.. backup.GetItems("reference").Select(label => $"{label}")],
+            backup.GetInteger("info", "repository", "delta") ?? 0,
+            HasPageErrors: backup.GetField("error") is { ValueKind: JsonValueKind.True }
+        )
+        {
+            StartLsn = Lsn.TryParse(backup.GetText("lsn", "start"), out var start) ? start : Lsn.Unknown,
+            FirstSegment = GetSegment("start"),
+            LastSegment = GetSegment("stop"),
+            Archives = isUnreadable ? null : [.. archives],
+            FailedRepository = repositories.Where(HasFailed).Select(repo => repo.GetInteger("key")).FirstOrDefault(),
+        };
+
+        static bool HasFailed(JsonElement repository) =>
+            repository.GetInteger("status", "code")
+                is MissingStanzaStatus
+                    or MissingInfoFileStatus
+                    or UnreadableRepositoryStatus;
+
+        // With a single repository in the list, the configured command may already have the option --repo.
+        RepositoryPath Locate(JsonElement entry, string path) =>
+            new(repositories.Count > 1 ? entry.GetInteger("repo-key") : null, path);
+
+        string? GetSegment(string field) =>
+            backup.GetText("archive", field) is { } segment && WalSegment.IsSegmentName(segment) ? segment : null;
+    }
+
+    private string[]? FindPgBackRest() =>
+        !IsSuspended && BackupSchema.PgBackRest.Read(_settings) is { } configured
+            ? configured
+            : PgBackRestCommand.FromArchiveCommand(_context);
+
+    private Task<string> QueryAsync(string[] arguments, CancellationToken cancellationToken) =>
+        ReadAsync(["--output=json", .. arguments], cancellationToken);
+
+    private async Task<string> RunAsync(string[] arguments, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var command = PgBackRestCommand.Create(arguments, _context.DataDirectory);
+        var result = await _context.Runner.RunAsync(command, timeout, cancellationToken);
+        if (result.Succeeded)
+        {
+            var warnings = WarningMessage().Matches($"{result.Output}\n{result.Error}").Take(MaxWarnings);
+            Warnings.AddRange(warnings.Select(warning => $"{command.Name}: {warning.Value}"));
+            return result.Output;
+        }
+
+        var cause = result.ExitCode switch
+        {
+            WrongHostExitCode => "backups must start on the repository host; set haagent.backup.create_command",
+            _ when result.HasTimedOut => "it has timed out",
+            null => "it cannot be executed",
+            var code => $"exit code {code}",
+        };
+        throw new StepFailedException(
+            $"{command.Name} has failed ({cause})",
+            CredentialMask.MaskCredentials(result.ErrorSummary)
+        );
+    }
+
+    /// <summary>Matches a warning with its indented continuation lines.</summary>
+    [GeneratedRegex(@"\bWARN(ING)?:.*(\n +\S.*)*", RegexOptions.ExplicitCapture)]
+    private static partial Regex WarningMessage();
+
+    [GeneratedRegex(@"\d+\.\d+")]
+    private static partial Regex VersionNumber();
+
+    /// <summary>Matches an option's value for the default repository. Newer versions list every repository.</summary>
+    [GeneratedRegex(@"\ncurrent:( |\s+repo1: *)(?<value>\S+)", RegexOptions.ExplicitCapture)]
+    private static partial Regex FirstRepositoryValue();
+}

@@ -1,0 +1,236 @@
+using System.Collections.Immutable;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Operations;
+using HaAgent.Model.Values;
+using HaAgent.Postgres.Wal.Files;
+
+namespace HaAgent.Features.Runbooks.Backup;
+
+/// <summary>Decides whether a backup is usable, and how far the WAL after it is continuous. It does no I/O.</summary>
+/// <remarks>See docs/adr/0096-one-judgment-of-the-repository.md.</remarks>
+/// <param name="archive">Null if the archive cannot be listed.</param>
+internal sealed class RepositoryJudgment(ExpectedWal expected, ArchiveListing? archive)
+{
+    private const string Continuity = "the continuity of the WAL archive";
+
+    /// <summary>The archived history, if it agrees with what the cluster knows; otherwise null.</summary>
+    private readonly ImmutableArray<HistoryLine>? _archivedHistory =
+        archive is { History.IsEmpty: false } && Includes(archive.History, expected.History) ? archive.History : null;
+
+    private ImmutableArray<HistoryLine> History => _archivedHistory ?? expected.History;
+
+    /// <param name="chain">The backup itself and those that it refers to; null if they cannot be listed.</param>
+    public BackupVerdict Judge(BackupInfo backup, IEnumerable<BackupFiles>? chain)
+    {
+        var verdict = new BackupVerdict(backup)
+        {
+            IsOutsideHistory = IsOutsideHistory(backup),
+            IncompleteBackup = chain?.FirstOrDefault(files => !files.IsComplete)?.Label,
+            NotChecked = chain is null ? ["the completeness of the backup"] : [],
+            Archive = archive,
+        };
+        if (archive is null || backup.Stored is not { FirstSegment: { } first, LastSegment: { } last })
+        {
+            return Skip(verdict, Continuity);
+        }
+
+        verdict = verdict with { MissingOwnSegment = FindMissingOwnSegment(archive, first, last) };
+        if (!expected.Timeline.IsKnown || verdict.IsOutsideHistory)
+        {
+            return Skip(verdict, Continuity);
+        }
+
+        var historyFile = TimelineHistory.GetFileName(expected.Timeline);
+        if (backup.Timeline < expected.Timeline.Value && _archivedHistory is null)
+        {
+            return expected.Queued.Contains(historyFile)
+                ? Skip(verdict, Continuity)
+                : verdict with
+                {
+                    Gap = new(historyFile),
+                };
+        }
+
+        if (FindMissingEarlierHistory(archive, backup) is { } missing)
+        {
+            // A new primary archives the history files of skipped timelines after its promotion.
+            verdict = expected.IsNewPrimary
+                ? Skip(verdict, "history files that the new primary may still be archiving")
+                : verdict with
+                {
+                    MissingEarlierHistory = missing,
+                };
+        }
+
+        // Only the primary knows that its timeline is the latest one of the cluster.
+        var nextHistory = TimelineHistory.GetFileName(new(expected.Timeline.Value + 1));
+        if (expected.Flushed.IsKnown && archive.Files.ContainsKey(nextHistory))
+        {
+            verdict = verdict with { ForeignHistory = nextHistory };
+        }
+
+        return FollowWal(archive, verdict, archive.GetStart(first));
+    }
+
+    private static BackupVerdict Skip(BackupVerdict verdict, string subject) =>
+        verdict with
+        {
+            NotChecked = [.. verdict.NotChecked.Union([subject])],
+        };
+
+    private static bool Includes(ImmutableArray<HistoryLine> history, ImmutableArray<HistoryLine> part) =>
+        part.All(line =>
+            history.Any(other => other.ParentTimeline == line.ParentTimeline && other.SwitchPoint == line.SwitchPoint)
+        );
+
+    private bool IsOutsideHistory(BackupInfo backup)
+    {
+        if (backup.Timeline >= expected.Timeline.Value)
+        {
+            return expected.Timeline.IsKnown && backup.Timeline > expected.Timeline.Value;
+        }
+
+        // The DCS may have only the last lines of the history, and another tool may report no timeline or no LSN.
+        if (History.All(line => line.ParentTimeline.Value > backup.Timeline))
+        {
+            return false;
+        }
+
+        return backup.Lsn == 0
+            ? History.All(line => line.ParentTimeline.Value != backup.Timeline)
+            : TimelineHistory.FindTimelineBefore(History, backup.Lsn, expected.Timeline).Value != backup.Timeline;
+    }
+
+    private string? FindMissingOwnSegment(ArchiveListing wal, string first, string last)
+    {
+        for (var start = wal.GetStart(first); start <= wal.GetStart(last); start += wal.SegmentBytes)
+        {
+            var name = WalSegment.GetName(WalSegment.ParseTimeline(first), start, wal.SegmentBytes);
+            if (IsMissing(wal, name) && IsMissing(wal, GetSegmentName(wal, start)))
+            {
+                return name;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>PostgreSQL finds the latest timeline by counting up until a history file is missing.</summary>
+    private string? FindMissingEarlierHistory(ArchiveListing wal, BackupInfo backup)
+    {
+        for (var timeline = backup.Timeline + 1; timeline < expected.Timeline.Value; timeline++)
+        {
+            var name = TimelineHistory.GetFileName(new(timeline));
+            if (IsMissing(wal, name))
+            {
+                return name;
+            }
+        }
+
+        return null;
+    }
+
+    private BackupVerdict FollowWal(ArchiveListing wal, BackupVerdict verdict, ulong start)
+    {
+        var segments = wal
+            .Files.Keys.Where(name => WalSegment.IsSegmentName(name) && name == GetSegmentName(wal, wal.GetStart(name)))
+            .Order(StringComparer.Ordinal)
+            .ToList();
+        var listedEnd = segments is [.., var newest] ? wal.GetStart(newest) + wal.SegmentBytes : start;
+        var end = expected.Flushed.IsKnown ? expected.Flushed.Value : listedEnd;
+        DateTimeOffset? previousAt = null;
+        for (; start + wal.SegmentBytes <= end; start += wal.SegmentBytes)
+        {
+            var name = GetSegmentName(wal, start);
+            if (wal.Files.TryGetValue(name, out var archivedAt))
+            {
+                previousAt = archivedAt;
+            }
+            else if (IsMissing(wal, name))
+            {
+                if (!MayStillArrive(wal, name, next: segments.Find(other => string.CompareOrdinal(other, name) > 0)))
+                {
+                    return verdict with { Gap = new(name, new(start), previousAt), WalEnd = new(start) };
+                }
+
+                verdict = Skip(verdict, "WAL that another server may still be archiving");
+            }
+        }
+
+        return verdict with
+        {
+            WalEnd = new(start),
+        };
+    }
+
+    /// <param name="next">The first later segment in the archive, or null.</param>
+    private bool MayStillArrive(ArchiveListing wal, string name, string? next)
+    {
+        // Asynchronous archiving stores segments out of order, and only the primary knows which are still queued.
+        if (!expected.Flushed.IsKnown)
+        {
+            return next is not null && wal.Files[next] > expected.RecentSince;
+        }
+
+        // A former primary archives its last segments while its successor is already archiving.
+        var timeline = WalSegment.ParseTimeline(name);
+        var isAtEndOfTimeline = next is null || WalSegment.ParseTimeline(next) > timeline;
+        return timeline < expected.Timeline && isAtEndOfTimeline && expected.IsNewPrimary;
+    }
+
+    private bool IsMissing(ArchiveListing wal, string name) =>
+        !wal.Files.ContainsKey(name) && !expected.Queued.Contains(name);
+
+    /// <summary>The segment with a switch point comes from the new timeline, so no partial segment is needed.</summary>
+    private string GetSegmentName(ArchiveListing wal, ulong start) =>
+        WalSegment.GetName(
+            TimelineHistory.FindTimelineBefore(History, start + wal.SegmentBytes, expected.Timeline),
+            start,
+            wal.SegmentBytes
+        );
+}
+
+/// <summary>What the cluster knows about the WAL that the archive should have.</summary>
+/// <param name="Timeline">The timeline that a recovery would follow; may be unknown.</param>
+/// <param name="History">The last lines of its history, or none.</param>
+internal sealed record ExpectedWal(Timeline Timeline, ImmutableArray<HistoryLine> History)
+{
+    /// <summary>
+    /// The primary's position, before which every complete segment is archived or queued; unknown on another server.
+    /// </summary>
+    public Lsn Flushed { get; init; }
+
+    /// <summary>The files that the primary has yet to archive.</summary>
+    public HashSet<string> Queued { get; init; } = [];
+
+    public DateTimeOffset? PromotedAt { get; init; }
+
+    /// <summary>A gap that has opened after this time may still close. Null counts every gap.</summary>
+    public DateTimeOffset? RecentSince { get; init; }
+
+    public bool IsNewPrimary => PromotedAt > RecentSince;
+}
+
+/// <summary>The WAL archive of all repositories, from the start of a backup on.</summary>
+/// <param name="Files">The complete segments and the history files, with the times at which they were archived.</param>
+/// <param name="History">The archived history of the expected timeline; empty if there is none.</param>
+internal sealed record ArchiveListing(
+    Dictionary<string, DateTimeOffset> Files,
+    ulong SegmentBytes,
+    ImmutableArray<HistoryLine> History
+)
+{
+    public IEnumerable<(string Name, DateTimeOffset ArchivedAt)> Segments =>
+        Files.Where(file => WalSegment.IsSegmentName(file.Key)).Select(file => (file.Key, file.Value));
+
+    public ulong GetStart(string segment) => WalSegment.ParseStart(segment, (long)SegmentBytes);
+}
+
+/// <summary>The directory of one backup.</summary>
+/// <param name="Bytes">The size of its files, without the manifest.</param>
+/// <param name="WrittenBytes">The size that pgBackRest has recorded; null if it no longer lists the backup.</param>
+internal sealed record BackupFiles(string Label, bool HasManifest, long Bytes, long? WrittenBytes)
+{
+    /// <summary>With <c>repo-hardlink</c>, the directory also has the files of earlier backups.</summary>
+    public bool IsComplete => HasManifest && Bytes >= WrittenBytes;
+}

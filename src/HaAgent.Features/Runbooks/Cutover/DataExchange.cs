@@ -1,0 +1,536 @@
+using System.Security.Cryptography;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Operations;
+using HaAgent.Model.Server;
+using HaAgent.Platform.FileSystem;
+using HaAgent.Postgres.Configuration.Parameters;
+using HaAgent.Postgres.Provisioning.Directories;
+using HaAgent.Postgres.Server.Control;
+using HaAgent.Postgres.Server.Monitoring;
+using Npgsql;
+using static HaAgent.Model.Operations.StepFailedException;
+
+namespace HaAgent.Features.Runbooks.Cutover;
+
+/// <summary>Exchanges the data of the stopped server for new data, by renaming. Each method can be repeated.</summary>
+/// <remarks>
+/// The data directory, the WAL directory and the operator's files in them, such as the configuration, stay in place.
+/// <c>global</c> leaves first and arrives last, so no server can start from an incomplete directory. Each method checks
+/// its preconditions on the disk, and throws <see cref="StepFailedException"/> if they do not hold, so no sequence of
+/// calls deletes the last copy of the data.
+/// </remarks>
+internal sealed class DataExchange(ServerContext context, long generation)
+{
+    /// <summary>This directory stays in place, because it is often a mount point.</summary>
+    public const string TemporaryStatistics = "pg_stat_tmp";
+
+    private const string Global = "global";
+    private const string Wal = "pg_wal";
+    private const string SiblingSuffix = ".haagent-work";
+
+    /// <summary>pg_basebackup and pgBackRest skip the names that begin with <c>pgsql_tmp</c>.</summary>
+    private const string InnerName = "pgsql_tmp.haagent-work";
+
+    /// <summary>See "Database File Layout" in the PostgreSQL manual.</summary>
+    private static readonly string[] ServerDirectories =
+    [
+        "pg_commit_ts",
+        "pg_dynshmem",
+        "pg_logical",
+        "pg_multixact",
+        "pg_notify",
+        "pg_replslot",
+        "pg_serial",
+        "pg_snapshots",
+        "pg_stat",
+        "pg_subtrans",
+        "pg_tblspc",
+        "pg_twophase",
+        "pg_xact",
+    ];
+
+    private static readonly string[] OtherServerFiles =
+    [
+        "base",
+        "PG_VERSION",
+        "backup_label",
+        "tablespace_map",
+        "standby.signal",
+        "recovery.signal",
+        "postmaster.opts",
+    ];
+
+    public DurableFiles Files { get; init; } = new();
+
+    public string Root => GetWorkDirectory(context.DataDirectory);
+
+    public string New => Path.Join(Root, "new");
+
+    public string Old => Path.Join(Root, "old");
+
+    /// <summary>
+    /// The archive of the new catalog, relative to the data directory, from which replicas can read it.
+    /// </summary>
+    public string ArchiveName => $"pgsql_tmp.haagent-{generation}.tar";
+
+    /// <summary>Whether the old data of a restore is here. Only the operator may delete it.</summary>
+    public bool KeepsOld => ReadState().MustKeepOld && HasOld;
+
+    /// <summary>Whether the complete new data is in <see cref="New"/>, or has moved to the data directory.</summary>
+    public bool HasNewData => IsInstalled ? HasData(Live) : IsUnusedNewData(New);
+
+    private bool IsInstalled => ReadState().Phase == ExchangePhase.NewInstalled;
+
+    private bool HasOld => ReadState().Phase != ExchangePhase.OldInPlace;
+
+    private string Live => context.DataDirectory;
+
+    private string KeepMarker => Path.Join(Root, "keep");
+
+    private string ReadyMarker => Path.Join(Root, "ready");
+
+    private string MovedMarker => Path.Join(Root, "moved");
+
+    /// <summary>Lists the work directories for the WAL and the tablespaces.</summary>
+    private string DirectoryList => Path.Join(Root, "directories");
+
+    /// <summary>Returns whether a server on the data directory accepts a new connection.</summary>
+    public static async Task<bool> IsServerRunningAsync(ServerContext context)
+    {
+        if (context.Postmaster.Process is not ServerProcess.Running)
+        {
+            return false;
+        }
+
+        try
+        {
+            await using var session = await context.ConnectAsync(TimeSpan.FromSeconds(30), CancellationToken.None);
+            return true;
+        }
+        catch (Exception e) when (e is NpgsqlException or TimeoutException)
+        {
+            return false;
+        }
+    }
+
+    public static IEnumerable<long> FindGenerations(string dataDirectory) =>
+        from path in ListEntries(GetWorkParent(dataDirectory))
+        let number = ValueParsers.ParseInteger(Path.GetFileName(path))
+        where number is not null
+        select number.Value;
+
+    /// <summary>Returns the entries that PostgreSQL owns, without <c>global</c> and <c>pg_wal</c>.</summary>
+    public static IEnumerable<string> ListServerEntries(string directory) =>
+        from path in ListEntries(directory)
+        let name = Path.GetFileName(path)
+        where OtherServerFiles.Contains(name) || ServerDirectories.Contains(name)
+        select path;
+
+    /// <summary>Creates a directory from which a rename reaches a tablespace or the WAL directory.</summary>
+    /// <param name="name"><c>old</c> or <c>new</c>.</param>
+    public string CreateDirectoryFor(string location, string name)
+    {
+        var work = GetWorkDirectory(location);
+        PrivateDirectory.Create(Files.CreateDirectory(Path.GetDirectoryName(work)!));
+        Files.Write(DirectoryList, string.Join('\n', ReadDirectoryList().Union([work])));
+        PrivateDirectory.Create(Files.CreateDirectory(work));
+        return Files.CreateDirectory(Path.Join(work, name));
+    }
+
+    /// <summary>Removes what an earlier attempt has left, and creates an empty <see cref="New"/>.</summary>
+    public async Task BeginAsync()
+    {
+        await DeleteNewAsync();
+        PrivateDirectory.Create(Files.CreateDirectory(Path.GetDirectoryName(Root)!));
+        PrivateDirectory.Create(Files.CreateDirectory(Root));
+        Files.CreateDirectory(New);
+    }
+
+    /// <summary>Records that <see cref="New"/> is complete. Nothing else is ever installed.</summary>
+    /// <param name="keepsOld">Whether the old data is kept, and must make room in the tablespaces.</param>
+    public void MarkReady(bool keepsOld)
+    {
+        var hash = HashControlFile(New) ?? throw new StepFailedException($"{New} has no control file");
+        if (keepsOld)
+        {
+            Files.Write(KeepMarker, "");
+        }
+
+        Files.Write(ReadyMarker, hash);
+    }
+
+    /// <summary>Moves the old data to <see cref="Old"/>, where a server can run from it.</summary>
+    public void MoveOut()
+    {
+        Require(HasData(New), $"the new data in {New} is missing");
+        Require(!HasOld || !HasData(Live), $"{Live} has received other data in the meantime");
+        if (ReadState().IsOldMovedOut)
+        {
+            return;
+        }
+
+        Files.CreateDirectory(Path.Join(Old, TemporaryStatistics));
+        var wal = Files.CreateDirectory(Path.Join(Live, Wal));
+        if (!Path.Exists(Path.Join(Old, Wal)) && (new DirectoryInfo(wal).LinkTarget is not null || IsMountPoint(wal)))
+        {
+            SetLink(Path.Join(Old, Wal), CreateDirectoryFor(UnixFileSystem.GetRealPath(wal) ?? wal, "old"));
+        }
+
+        MoveFromDataDirectory(Old);
+        Files.Move(ListEntries(wal), Path.Join(Old, Wal));
+        var tablespaces = ReadState().MustKeepOld ? FindTablespaces(Old) : [];
+        foreach (var tablespace in tablespaces.Where(linked => FindLocation(linked.Link) is null))
+        {
+            var target = CreateDirectoryFor(tablespace.Target, "old");
+            Files.Move(ListOwnEntries(tablespace), target);
+            SetLink(tablespace.Link, target);
+        }
+
+        Files.Write(MovedMarker, "");
+    }
+
+    /// <summary>Moves the old data out of the data directory, and the new data into it.</summary>
+    public void Install()
+    {
+        Require(HasNewData, $"the new data in {New} is missing or incomplete");
+        if (!IsInstalled)
+        {
+            MoveOut();
+            context.CreationMarker.Remove();
+            context.RewindMarker.Remove();
+            RestoreLostConfiguration();
+            ListEntries(Path.Join(New, "pg_tblspc")).ForEach(MoveTablespaceIn);
+            Files.CopyTree(Path.Join(New, Wal), Path.Join(Live, Wal));
+            MoveToDataDirectory(New);
+        }
+
+        Files.Delete(UnusedData.Verify(context, New), Path.Join(New, Wal));
+    }
+
+    /// <summary>Puts the old data back and deletes the new data, on which no server may have run.</summary>
+    public async Task RevertAsync()
+    {
+        if (IsInstalled)
+        {
+            Require(IsUnusedNewData(Live), "a server may have run on the new data, so there is no way back");
+            Require(HasData(Old), "there is no old data to return to");
+        }
+        else
+        {
+            Require(!HasOld || !HasData(Live), $"{Live} has received other data in the meantime");
+        }
+
+        await RemoveServersAsync();
+        if (ReadState().IsOldMovedOut)
+        {
+            RemoveNewFromDataDirectory();
+        }
+
+        if (Directory.Exists(Old) && !HasData(Live))
+        {
+            MoveOldBack();
+        }
+
+        await DeleteNewAsync();
+    }
+
+    /// <summary>Completes or undoes an exchange whose operation has ended, and removes what it has left.</summary>
+    /// <param name="isReplacementRunning">Whether a server on the data directory answers queries.</param>
+    /// <returns>False if the old data must wait for such a server.</returns>
+    public async Task<bool> CleanUpAsync(LastingState state, bool isReplacementRunning)
+    {
+        // The HA loop fills a data directory that the operator has emptied.
+        var wasEmptied = context.CreationMarker.Exists || !Directory.Exists(Path.Join(Live, Wal));
+        var isSuperseded = HasOld && (HasData(Live) || wasEmptied);
+        var isInterrupted = !IsInstalled && !isSuperseded;
+        if (isInterrupted && HasNewData && state.Generation?.Number == generation && !isReplacementRunning)
+        {
+            Install();
+        }
+        else if (isInterrupted || (state.IsRevoked(generation) && IsUnusedNewData(Live) && HasData(Old)))
+        {
+            await RevertAsync();
+        }
+        else if (!KeepsOld && isReplacementRunning)
+        {
+            if (HasOld && !IsSameCluster(state))
+            {
+                return true; // The old data may be the last copy of its cluster, so it is left to the operator.
+            }
+
+            await DeleteOldAsync(isReplacementRunning);
+        }
+
+        return KeepsOld || !HasOld;
+    }
+
+    /// <exception cref="StepFailedException">A directory cannot be renamed.</exception>
+    public void CheckLayout()
+    {
+        var directories = ListServerEntries(Live)
+            .Append(Path.Join(Live, Global))
+            .Where(path => new DirectoryInfo(path) is { Exists: true, LinkTarget: null });
+        if (directories.FirstOrDefault(IsMountPoint) is { } mounted)
+        {
+            throw new StepFailedException(
+                $"{mounted} is a mount point, so it cannot be replaced; move its files to the volume of the data directory"
+            );
+        }
+    }
+
+    /// <summary>Deletes new data that has not begun to replace the old data.</summary>
+    public Task DeleteNewAsync()
+    {
+        Require(!HasOld, $"{Old} holds earlier data of this member");
+        return DeleteAllAsync();
+    }
+
+    /// <summary>Deletes the old data, whose replacement must work.</summary>
+    /// <param name="isReplacementRunning">Whether a server on the data directory answers queries.</param>
+    public Task DeleteOldAsync(bool isReplacementRunning)
+    {
+        Require(
+            !HasOld || (isReplacementRunning && HasData(Live)),
+            $"{Old} is kept, because no server runs on the data that replaces it"
+        );
+        return DeleteAllAsync();
+    }
+
+    public static bool HasData(string directory) => Directory.Exists(Path.Join(directory, Global));
+
+    /// <summary>No other method reads the marker files.</summary>
+    private ExchangeState ReadState()
+    {
+        var hash = File.Exists(ReadyMarker) ? File.ReadAllText(ReadyMarker) : null;
+        var phase = ExchangePhase.OldInPlace;
+        if (File.Exists(MovedMarker))
+        {
+            phase = hash is not null && !HasData(New) ? ExchangePhase.NewInstalled : ExchangePhase.OldMovedOut;
+        }
+        else if (HasData(Old) || ListServerEntries(Old).Any())
+        {
+            phase = ExchangePhase.OldPartlyMoved;
+        }
+
+        return new(phase, MustKeepOld: File.Exists(KeepMarker), hash);
+    }
+
+    /// <summary>Returns false if the data directory holds an unrelated cluster, as after a new bootstrap.</summary>
+    private bool IsSameCluster(LastingState state) =>
+        ReadSystemIdentifier(Live) is { } live
+        && (live == state.Generation?.SystemIdentifier || live == ReadSystemIdentifier(Old));
+
+    private static string? ReadSystemIdentifier(string directory)
+    {
+        // pg_upgrade renames the control file of the old data.
+        var control = Path.Join(directory, PgControlFile.RelativePath);
+        var path = Array.Find([control, control + ".old"], File.Exists);
+        return path is null ? null : PgControlFile.TryParse(File.ReadAllBytes(path), out _)?.SystemIdentifier;
+    }
+
+    private static string? HashControlFile(string directory) =>
+        Path.Join(directory, PgControlFile.RelativePath) is var path && File.Exists(path)
+            ? Convert.ToHexStringLower(SHA256.HashData(File.ReadAllBytes(path)))
+            : null;
+
+    private bool IsUnusedNewData(string directory) =>
+        ReadState().NewDataHash is { } hash && hash == HashControlFile(directory);
+
+    private async Task DeleteAllAsync()
+    {
+        await RemoveServersAsync();
+        var unused = UnusedData.Verify(context, Old, New);
+
+        // What an interrupted deletion leaves must not look like data to install or to return to.
+        Files.Delete(unused, ReadyMarker, Path.Join(Old, Global), Path.Join(New, Global));
+
+        // Two major versions share a tablespace, each with a subdirectory of its own.
+        var livePrefix = LinkedDirectory.GetTablespacePrefix(Live);
+        var obsolete = FindTablespaces(Old)
+            .Concat(FindTablespaces(New))
+            .Where(linked => livePrefix is not null && linked.Prefix != livePrefix);
+        Files.Delete(unused, obsolete.SelectMany(ListOwnEntries).Append(Path.Join(Live, ArchiveName)));
+        RestoredServer.PermitLinks(New);
+        foreach (var work in ReadDirectoryList().Append(Root))
+        {
+            Files.Delete(unused, work);
+            if (Path.GetDirectoryName(work) is { } parent && ListEntries(parent) is [])
+            {
+                Files.Delete(unused, parent);
+            }
+        }
+    }
+
+    /// <summary>Moves a restored tablespace from its work directory to its location.</summary>
+    private void MoveTablespaceIn(string link)
+    {
+        if (FindLocation(link) is not { } location)
+        {
+            return;
+        }
+
+        // The tablespace may have outlived a lost data directory.
+        var orphans = ListEntries(link).Select(path => Path.Join(location, Path.GetFileName(path)));
+        Files.Move(orphans, CreateDirectoryFor(location, "old"));
+        Files.Move(ListEntries(link), Files.CreateDirectory(location));
+        SetLink(link, location);
+    }
+
+    private void RemoveNewFromDataDirectory()
+    {
+        MoveFromDataDirectory(New);
+        var unused = UnusedData.Verify(context, Live, New);
+        Files.Delete(unused, ReadyMarker);
+
+        // An interrupted installation may have moved the files of a tablespace without changing its link. Complete
+        // that move, so that the files can be found and deleted.
+        ListEntries(Path.Join(New, "pg_tblspc")).FindAll(link => ListEntries(link) is []).ForEach(MoveTablespaceIn);
+        var placed = FindTablespaces(New).Where(linked => FindLocation(linked.Link) is null);
+        Files.Delete(unused, placed.SelectMany(ListOwnEntries));
+        Files.Delete(unused, ListEntries(Path.Join(Live, Wal)));
+
+        // The links of the new data will lead to the old tablespaces again.
+        Files.Delete(unused, New, MovedMarker);
+    }
+
+    private void MoveOldBack()
+    {
+        // pg_upgrade renames the control file before it links the first relation.
+        var control = Path.Join(Old, PgControlFile.RelativePath);
+        if (File.Exists(control + ".old"))
+        {
+            Files.Rename(control + ".old", control);
+        }
+
+        foreach (var work in ReadDirectoryList())
+        {
+            Files.Move(ListEntries(Path.Join(work, "old")), FindLocationOfWork(work)!);
+        }
+
+        foreach (var link in ListEntries(Path.Join(Old, "pg_tblspc")))
+        {
+            if (FindLocation(link) is { } location)
+            {
+                SetLink(link, location);
+            }
+        }
+
+        Files.Move(ListEntries(Path.Join(Old, Wal)), Path.Join(Live, Wal));
+        MoveToDataDirectory(Old);
+    }
+
+    /// <summary>Takes the operator's files from the backup, for a member that has lost its data directory.</summary>
+    private void RestoreLostConfiguration()
+    {
+        var autoConf = PostgresConfFile.GetAutoConfPath(Live);
+        if (File.Exists(autoConf) || !ReadState().MustKeepOld)
+        {
+            return;
+        }
+
+        var operatorFiles = ListEntries(New).Except(ListServerEntries(New).Append(Path.Join(New, Global)));
+        Files.Move(operatorFiles.Where(path => !Path.Exists(Path.Join(Live, Path.GetFileName(path)))), Live);
+        new DataDirectoryManager(context).RestrictPermissions();
+        if (Path.Join(Live, RestoredServer.SavedAutoConf) is var saved && File.Exists(saved))
+        {
+            Files.Rename(saved, autoConf);
+        }
+
+        CopiedDataDirectory.PrepareForStart(context);
+    }
+
+    /// <summary>Returns a directory on the same mount, which is outside the location if that is possible.</summary>
+    private static string GetWorkParent(string location)
+    {
+        var (inner, parent) = (
+            Path.Join(location, InnerName),
+            UnixFileSystem.FindNearestExistingDirectory(Path.GetDirectoryName(location)!)
+        );
+        var canBeOutside = UnixFileSystem.IsDirectoryWritable(parent) && !IsMountPoint(location);
+        var sibling = location + SiblingSuffix;
+        var isTaken = Path.Exists(sibling) && !PrivateDirectory.IsOwn(sibling);
+        return canBeOutside && !isTaken && !Directory.Exists(inner) ? sibling : inner;
+    }
+
+    private static bool IsMountPoint(string path) =>
+        UnixFileSystem.GetRealPath(path) is { } real
+        && (
+            UnixFileSystem.GetIdentity(path).Device != UnixFileSystem.GetIdentity(Path.GetDirectoryName(path)!).Device
+            || Environment.GetLogicalDrives().Contains(real)
+        );
+
+    private static IEnumerable<LinkedDirectory> FindTablespaces(string directory) =>
+        LinkedDirectory.FindAll(directory).Where(linked => linked.Prefix.Length > 0);
+
+    private static List<string> ListEntries(string directory) =>
+        Directory.Exists(directory)
+            ?
+            [
+                .. Directory
+                    .GetFileSystemEntries(directory)
+                    .Where(path => Path.GetFileName(path) is not ("lost+found" or InnerName)),
+            ]
+            : [];
+
+    private static IEnumerable<string> ListOwnEntries(LinkedDirectory tablespace) =>
+        tablespace.GetOwnEntries().Select(entry => entry.FullName);
+
+    private void SetLink(string link, string target)
+    {
+        var temporary = Path.Join(Root, "link");
+        File.Delete(temporary);
+        File.CreateSymbolicLink(temporary, target);
+        Files.Rename(temporary, link);
+    }
+
+    private string GetWorkDirectory(string location) => Path.Join(GetWorkParent(location), $"{generation}");
+
+    /// <summary>Returns the location for whose work directory the link was made; null for any other link.</summary>
+    private static string? FindLocation(string link) =>
+        FindLocationOfWork(Path.GetDirectoryName(new FileInfo(link).LinkTarget));
+
+    private static string? FindLocationOfWork(string? work) =>
+        Path.GetDirectoryName(work) switch
+        {
+            { } parent when Path.GetFileName(parent) == InnerName => Path.GetDirectoryName(parent),
+            { } parent when parent.EndsWith(SiblingSuffix, StringComparison.Ordinal) => parent[..^SiblingSuffix.Length],
+            _ => null,
+        };
+
+    private string[] ReadDirectoryList() => File.Exists(DirectoryList) ? File.ReadAllLines(DirectoryList) : [];
+
+    private void MoveFromDataDirectory(string target)
+    {
+        lock (context.SpawnGate)
+        {
+            if (!context.VerifyStopped())
+            {
+                throw new StepFailedException($"a server is running in {Live}");
+            }
+
+            Files.Move([Path.Join(Live, Global)], target);
+        }
+
+        Files.Move(ListServerEntries(Live), target);
+    }
+
+    private void MoveToDataDirectory(string source)
+    {
+        Files.Move(ListServerEntries(source), Live);
+        context.Configuration.RefreshBinDirectory();
+        Files.Move([Path.Join(source, Global)], Live);
+    }
+
+    private Task RemoveServersAsync()
+    {
+        // The agent never starts a server on the old data of a restore, so such a server is the operator's.
+        var old = new PrivateServer(context, Old);
+        Require(!ReadState().MustKeepOld || old.PidFile is null, $"a server is running in {Old}; stop it first");
+        var restored = new PrivateServer(context, New);
+        return Task.WhenAll(
+            old.RemoveAsync(),
+            restored.RemoveAsync(),
+            new InspectionCopy(context, restored).RemoveAsync()
+        );
+    }
+}

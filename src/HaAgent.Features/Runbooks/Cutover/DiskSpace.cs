@@ -1,0 +1,31 @@
+using HaAgent.Model.Findings;
+using HaAgent.Model.Operations;
+using HaAgent.Platform.FileSystem;
+
+namespace HaAgent.Features.Runbooks.Cutover;
+
+/// <summary>Keeps an operation from filling a disk that the server may use too.</summary>
+internal static class DiskSpace
+{
+    private const long ReservedBytes = 256 << 20;
+
+    /// <param name="paths">The directories over which the bytes are spread. They need not exist.</param>
+    /// <exception cref="StepFailedException">There is too little space.</exception>
+    public static void Require(long bytes, string remedy, params string[] paths)
+    {
+        var directories = paths
+            .Select(UnixFileSystem.FindNearestExistingDirectory)
+            .DistinctBy(path => UnixFileSystem.GetIdentity(path).Device)
+            .ToList();
+        var free = directories.ConvertAll(path =>
+            UnixFileSystem.IsDirectoryWritable(path) ? new DriveInfo(path).AvailableFreeSpace : 0
+        );
+        var needed = bytes + (bytes / 10) + ReservedBytes;
+        if (free.Sum() < needed || free.Min() < ReservedBytes)
+        {
+            throw new StepFailedException(
+                $"the agent cannot write {Quantities.FormatBytes(needed)} to {string.Join(" and ", directories)}; {remedy}"
+            );
+        }
+    }
+}

@@ -1,0 +1,47 @@
+using HaAgent.Features.Runbooks.Backup;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Operations;
+
+namespace HaAgent.Features.Runbooks.Restore;
+
+/// <summary>Finds the backups from which a recovery can reach a target. The functions are pure.</summary>
+internal static class BackupChoice
+{
+    /// <summary>Returns the backups that the operator permits, and that may precede the target.</summary>
+    /// <exception cref="StepFailedException">There is none.</exception>
+    public static BackupInfo[] Select(BackupInfo[] backups, RestoreTarget target)
+    {
+        StepFailedException.Require(
+            backups is not [],
+            "there is no backup of this cluster; see haagentctl backup list"
+        );
+        var selected = Array.FindAll(backups, backup => !EndsAfter(backup, target));
+        StepFailedException.Require(
+            selected is not [],
+            $"no backup precedes the target; the first one of this major version finished at {IsoTime.FormatWithSpace(backups[0].FinishedAt)}, so choose a later target"
+        );
+        selected = Array.FindAll(selected, backup => target.Backup is null || backup.Label == target.Backup);
+        StepFailedException.Require(
+            selected is not [],
+            $"no backup with the label \"{target.Backup}\" precedes the target; see haagentctl backup list"
+        );
+        return selected;
+    }
+
+    /// <summary>Returns the cause and the remedy if a gap certainly precedes the target; otherwise null.</summary>
+    public static string? FindGapBefore(BackupVerdict verdict, RestoreTarget target) =>
+        verdict.Gap switch
+        {
+            { Start.IsKnown: false } gap => $"{gap}; archive that file again, or choose an earlier --timeline",
+            { } gap when target is { End: true, AcceptLoss: false } =>
+                $"{gap}; archive that file, or add --accept-loss to discard all commits from the gap on",
+            { Since: { } since } gap when target.Time > since.AddSeconds(1) =>
+                $"{gap}; choose a target before {IsoTime.FormatWithSpace(since)}, or after a later backup",
+            { } gap when target.Lsn >= gap.Start.Value => $"{gap}; choose a target before it, or after a later backup",
+            _ => null,
+        };
+
+    /// <summary>False for a restore point and for the end of the archive, whose positions are unknown.</summary>
+    private static bool EndsAfter(BackupInfo backup, RestoreTarget target) =>
+        backup.FinishedAt >= target.Time || backup.Lsn > target.Lsn;
+}

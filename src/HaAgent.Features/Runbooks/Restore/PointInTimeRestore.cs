@@ -1,0 +1,557 @@
+using System.Runtime.CompilerServices;
+using HaAgent.Features.Runbooks.Backup;
+using HaAgent.Features.Runbooks.Cutover;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Operations;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Postgres.Configuration.Parameters;
+using HaAgent.Postgres.Configuration.Versions;
+using HaAgent.Postgres.Connections.Sql;
+using HaAgent.Postgres.Provisioning.Bootstrapping;
+using HaAgent.Postgres.Server.Control;
+using HaAgent.Postgres.Server.Monitoring;
+using HaAgent.Postgres.Server.Processes;
+using HaAgent.Postgres.Wal.Files;
+using Npgsql;
+
+namespace HaAgent.Features.Runbooks.Restore;
+
+/// <summary>Recovers a backup next to the data directory, pauses at the target, and installs the result.</summary>
+internal sealed class PointInTimeRestore : ICutoverData
+{
+    private const string SpaceRemedy = "free some space, or choose another member with --member";
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+
+    private readonly ServerContext _context;
+    private readonly BackupTool _tool;
+    private readonly RestoreTarget _target;
+    private readonly DataExchange _exchange;
+    private readonly PrivateServer _server;
+    private readonly RestoredServer _restored;
+    private readonly bool _isInspected;
+
+    /// <summary>Why later backups than the chosen one are not used.</summary>
+    private readonly List<string> _rejections = [];
+
+    /// <summary>
+    /// The time of the commit at which the recovery stops. PostgreSQL reports only the one before it.
+    /// </summary>
+    private DateTimeOffset? _finalCommitAt;
+
+    public PointInTimeRestore(ServerContext context, BackupTool tool, ClusterOperation operation)
+    {
+        (_context, _tool, _target) = (context, tool, operation.Request.Target ?? new());
+        _exchange = new(context, operation.Generation);
+        _server = new(context, _exchange.New);
+        _restored = new(context, tool, _server);
+        _isInspected = !operation.Request.SkipInspection;
+    }
+
+    private string Database => _context.Configuration.Database;
+
+    public bool HasNewData => _exchange.HasNewData;
+
+    public async Task<NewData> ConvertAsync(Timeline unused, CancellationToken cancellationToken)
+    {
+        var control = PgControlFile.Read(_server.Data);
+        if (control.State is not (ControlState.InArchiveRecovery or ControlState.ShutDownInRecovery))
+        {
+            throw new StepFailedException("the restored server is no longer in recovery; restore again");
+        }
+
+        await new InspectionCopy(_context, _server).RemoveAsync();
+
+        // The host may have been rebooted during the inspection.
+        if (_server.PidFile is null)
+        {
+            TimelinePlaceholders.RemoveUnused(_server.Data);
+            var values = ConfReader
+                .Read(_server.ConfigFile)
+                .ToDictionary(setting => setting.Name, setting => setting.Value);
+            if (!await RecoverAsync(values, cancellationToken))
+            {
+                throw DescribeExit();
+            }
+        }
+
+        TimelinePlaceholders.SkipTo(_server.Data, control.Checkpoint.Timeline, unused);
+        string? warning;
+        await using (var session = await _server.ConnectAsync(Database, cancellationToken))
+        {
+            await session.ExecuteAsync("SELECT pg_promote(wait_seconds => 86400)");
+            await ClusterBootstrapper.UpdateRolesAsync(session, _context.Options);
+            var databases = new RestoredDatabases(_server, session, cancellationToken);
+            await databases.DisableSubscriptionsAsync();
+            await databases.RemoveDroppedTablespacesAsync();
+            warning = await databases.DescribePreparedTransactionsAsync();
+        }
+
+        await _server.StopAsync(cancellationToken);
+        await _server.RemoveAsync();
+        control = PgControlFile.Read(_server.Data);
+        if (control.State != ControlState.ShutDown || control.Checkpoint.Timeline < unused)
+        {
+            throw DescribeExit();
+        }
+
+        if (await _server.FindProgramsAsync(cancellationToken) is { } programs)
+        {
+            _context.Configuration.SetUpgradedPrograms(PostgresVersion.OfDataDirectory(_server.Data).Major, programs);
+        }
+
+        _exchange.MarkReady(keepsOld: true);
+        return new(control.SystemIdentifier, control.Checkpoint, warning);
+    }
+
+    public Task InstallAsync()
+    {
+        _exchange.Install();
+        return Task.CompletedTask;
+    }
+
+    public Task RevertAsync() => _exchange.RevertAsync();
+
+    public async Task<StepOutcome> CheckAsync(ClusterState cluster, CancellationToken cancellationToken)
+    {
+        if (_target.End && !_isInspected && !_tool.RestoresWithPgBackRest)
+        {
+            throw new StepFailedException(
+                "without pgBackRest, a read error looks like the end of the archive; add --inspect, and check where the data ends"
+            );
+        }
+
+        _exchange.CheckLayout();
+        var verdict = await ChooseBackupsAsync(cluster, cancellationToken).FirstOrDefaultAsync(cancellationToken)
+            ?? throw DescribeRejections();
+        var backup = verdict.Backup;
+        await new ProgramLocator(_context).FindForBackupAsync(backup.Major, cancellationToken);
+        DiskSpace.Require(
+            backup.Bytes,
+            SpaceRemedy,
+            [_exchange.Root, .. (await LocateTablespacesAsync(backup, cancellationToken)).Values]
+        );
+        var skipped = verdict.NotChecked is [] ? null : $"not checked: {StepOutcome.Join(verdict.NotChecked)}";
+        var ability = verdict.Defect is null ? "can restore" : "will try";
+        var source =
+            $"{_context.Options.Name} {ability} the backup {backup.Label}{(_target.Name is null ? "" : " or an older one")} ({Quantities.FormatBytes(backup.Bytes)})";
+        return new()
+        {
+            Note = StepOutcome.Join(
+                source,
+                await DescribeLastCommitAsync(cluster, verdict, cancellationToken),
+                skipped
+            ),
+            Warning = DescribeChoice(verdict),
+            CanBackUp = _tool.CanCreate,
+            HasBackup = true,
+        };
+    }
+
+    public async Task<StepOutcome> PrepareAsync(ClusterState cluster, CancellationToken cancellationToken)
+    {
+        StepFailedException? missedTarget = null;
+        await foreach (var verdict in ChooseBackupsAsync(cluster, cancellationToken))
+        {
+            var backup = verdict.Backup;
+            if (!await TryRestoreAsync(backup, cancellationToken))
+            {
+                continue;
+            }
+
+            if (PgControlFile.Read(_server.Data).SystemIdentifier != cluster.Initialize)
+            {
+                throw new StepFailedException($"the backup {backup.Label} belongs to another cluster");
+            }
+
+            if (await RecoverToTargetAsync(GetEnd(cluster), verdict, cancellationToken))
+            {
+                return await ExamineAsync(cluster, verdict, cancellationToken);
+            }
+
+            // An older backup needs the same WAL, so it helps only if this one may have ended after the target.
+            missedTarget = DescribeExit();
+            if (_target.Name is null && (_target.Lsn is null || backup.Lsn > 0))
+            {
+                break;
+            }
+        }
+
+        throw missedTarget ?? DescribeRejections();
+    }
+
+    /// <summary>Returns the backups to try, the newest first.</summary>
+    private async IAsyncEnumerable<BackupVerdict> ChooseBackupsAsync(
+        ClusterState cluster,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        _rejections.Clear();
+        _tool.SystemIdentifier = cluster.Initialize;
+        var backups = await _tool.ListAsync(cancellationToken);
+        var timeline = GetEnd(cluster).Timeline;
+        var history = _target.Timeline == 0 && timeline == cluster.ClusterTimeline ? cluster.History : null;
+        var reader = new RepositoryReader(_context, _tool, backups, new(timeline, history ?? []));
+        await foreach (var verdict in reader.JudgeAsync(BackupChoice.Select(backups, _target), cancellationToken))
+        {
+            if (verdict.IsOutsideHistory)
+            {
+                continue;
+            }
+
+            if (verdict.Defect is not null && _target.Backup is null)
+            {
+                _rejections.Add($"{verdict.Problem}");
+                continue;
+            }
+
+            if (BackupChoice.FindGapBefore(verdict, _target) is { } gap)
+            {
+                throw new StepFailedException($"{StepOutcome.Join(_rejections.FirstOrDefault(), gap)}");
+            }
+
+            yield return verdict;
+        }
+    }
+
+    /// <summary>Only the restore itself finds a file with damaged contents.</summary>
+    private async Task<bool> TryRestoreAsync(BackupInfo backup, CancellationToken cancellationToken)
+    {
+        await _exchange.BeginAsync();
+        Dictionary<string, string> tablespaces;
+        try
+        {
+            tablespaces = (await LocateTablespacesAsync(backup, cancellationToken)).ToDictionary(
+                entry => entry.Key,
+                entry => _exchange.CreateDirectoryFor(entry.Value, "new")
+            );
+            await _tool.RestoreAsync(_server.Data, backup, tablespaces, cancellationToken);
+        }
+        catch (StepFailedException e)
+        {
+            // An older backup would fill the disk again.
+            DiskSpace.Require(bytes: 0, SpaceRemedy, _server.Data);
+            _rejections.Add($"the backup {backup.Label} cannot be restored: {e.Message}");
+            _tool.Warnings.Add(e.Outcome.Detail ?? e.Message);
+            return false;
+        }
+
+        _restored.Isolate(tablespaces.Values);
+        return true;
+    }
+
+    private StepFailedException DescribeRejections() =>
+        new(
+            _rejections is [var latest, ..]
+                ? $"{latest}; see haagentctl backup list, and choose a backup with --backup"
+                : "no backup precedes the target in the history of its timeline; check --timeline and --backup"
+        );
+
+    /// <summary>Returns a warning about the rejected backups and the accepted problem, or null.</summary>
+    private string? DescribeChoice(BackupVerdict verdict) =>
+        StepOutcome.Join(
+            _rejections is [var latest, ..] ? $"{latest}, so {verdict.Backup.Label} is used" : null,
+            verdict.Defect is not null || _target.End ? verdict.Problem : null
+        );
+
+    /// <summary>Returns the timeline to follow, and its final checkpoint if an earlier restore has ended it.</summary>
+    private WalPosition GetEnd(ClusterState cluster)
+    {
+        var timeline = _target.Timeline > 0 ? _target.Timeline : cluster.LastPrimaryTimeline.Value;
+        var abandoned = cluster.Operations.State.Generation?.Abandoned?.LastOrDefault(old => old.Timeline == timeline);
+        return new(new(timeline), new(abandoned?.Checkpoint ?? 0));
+    }
+
+    /// <summary>
+    /// Returns a clause on the last commit before a target time; null if that cannot be found quickly.
+    /// </summary>
+    private async Task<string?> DescribeLastCommitAsync(
+        ClusterState cluster,
+        BackupVerdict verdict,
+        CancellationToken cancellationToken
+    )
+    {
+        // pgBackRest fetches WAL only for a data directory with an intact control file.
+        var data = _context.DataDirectory;
+        var identifier = (_context.Readings.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier;
+        var command = identifier == cluster.Initialize ? _tool.GetWalCommand(data) : null;
+        if (_target.Time is not { } time || verdict.Backup.Stored?.FirstSegment is not { } first || command is null)
+        {
+            return null;
+        }
+
+        using var archive = new ArchiveReader(_context, command, data);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(TimeSpan.FromSeconds(30));
+        CommitSearchResult result;
+        try
+        {
+            result = await new CommitSearch(archive, GetEnd(cluster), time).RunAsync(
+                first,
+                verdict.Archive?.Segments ?? [],
+                timeout.Token
+            );
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return null;
+        }
+
+        return result switch
+        {
+            { IsComplete: false } =>
+                "the last commit before the target is unknown, because no later one is archived yet",
+            { LastCommit.CommittedAt: { } at } => $"the last commit before the target is from {_target.Format(at)}",
+            _ => "nothing was committed between that backup and the target",
+        };
+    }
+
+    /// <summary>Recovers the backup. A target time is first replaced by the LSN of the last commit before it.</summary>
+    /// <returns>Whether the server has paused at the target.</returns>
+    private async Task<bool> RecoverToTargetAsync(
+        WalPosition end,
+        BackupVerdict verdict,
+        CancellationToken cancellationToken
+    )
+    {
+        if (_target.End)
+        {
+            await ReachConsistencyAsync(end.Timeline, cancellationToken);
+        }
+
+        var values = _restored.Prepare(_target with { Timeline = end.Timeline.Value });
+        var search = default(CommitSearchResult);
+        if (_target.Time is { } time && _restored.FindFirstSegment() is { } first)
+        {
+            using var archive = new ArchiveReader(_context, values["restore_command"], _server.Data);
+            search = await new CommitSearch(archive, end, time).RunAsync(
+                first,
+                verdict.Archive?.Segments ?? [],
+                cancellationToken
+            );
+        }
+
+        // If the archive seems to end too early, let PostgreSQL find out why.
+        if (!search.IsComplete)
+        {
+            return await RecoverAsync(values, cancellationToken);
+        }
+
+        values.Remove("recovery_target_time");
+        if (search.LastCommit is { } commit && commit.End.Value > verdict.Backup.Lsn)
+        {
+            var hasPaused = await RecoverAsync(
+                new(values) { ["recovery_target_lsn"] = $"{commit.Position}" },
+                cancellationToken
+            );
+
+            // Not every tool reports where its backups end.
+            if (hasPaused || !_server.Log.Contains("before consistent recovery point", StringComparison.Ordinal))
+            {
+                _finalCommitAt = commit.CommittedAt;
+                return hasPaused;
+            }
+        }
+
+        return await RecoverAsync(new(values) { ["recovery_target"] = "immediate" }, cancellationToken);
+    }
+
+    /// <summary>A standby would wait forever, without accepting connections, for WAL that its backup needs.</summary>
+    private async Task ReachConsistencyAsync(Timeline timeline, CancellationToken cancellationToken)
+    {
+        var values = _restored.Prepare(new(Timeline: timeline.Value));
+        values.Remove("recovery_target_name");
+        (values["recovery_target"], values["recovery_target_action"]) = ("immediate", "shutdown");
+        await RecoverAsync(values, cancellationToken);
+        if (!_server.Log.Contains("shutdown at recovery target", StringComparison.Ordinal))
+        {
+            throw DescribeExit();
+        }
+    }
+
+    /// <summary>This member's location of a tablespace may differ from that of the member that was backed up.</summary>
+    private async Task<Dictionary<string, string>> LocateTablespacesAsync(
+        BackupInfo backup,
+        CancellationToken cancellationToken
+    ) =>
+        (await _tool.ListTablespacesAsync(backup, cancellationToken)).ToDictionary(
+            entry => entry.Key,
+            entry =>
+                new FileInfo(Path.Join(_context.DataDirectory, "pg_tblspc", entry.Key)).LinkTarget?.TrimEnd('/')
+                ?? entry.Value
+        );
+
+    /// <returns>Whether the server has paused at the target.</returns>
+    private async Task<bool> RecoverAsync(Dictionary<string, string> values, CancellationToken cancellationToken)
+    {
+        var isStandby = File.Exists(Path.Join(_server.Data, DataDirectoryReader.StandbySignal));
+        await RaiseLimitsAsync(values, cancellationToken);
+        do
+        {
+            _server.Configure(values);
+            await _server.StartAsync(binDirectory: null, cancellationToken);
+            while (
+                _server.PidFile is not null
+                && !_server.Log.Contains("hot standby is not possible", StringComparison.Ordinal)
+            )
+            {
+                if (
+                    ToolMessages.IsRecoveryPaused(_server.Log)
+                    || (isStandby && await IsWaitingForWalAsync(cancellationToken))
+                )
+                {
+                    return true;
+                }
+
+                DiskSpace.Require(bytes: 0, SpaceRemedy, _server.Data);
+                await Task.Delay(PollInterval, _context.Clock, cancellationToken);
+            }
+        } while (await RaiseLimitsAsync(values, cancellationToken));
+        return false;
+    }
+
+    /// <summary>A hot standby needs the limits that the primary had when it wrote the WAL.</summary>
+    /// <returns>Whether a limit was too low.</returns>
+    private async Task<bool> RaiseLimitsAsync(Dictionary<string, string> values, CancellationToken cancellationToken)
+    {
+        var programs = await _server.FindProgramsAsync(cancellationToken);
+        var control = new PgControlData(_context.Runner, () => _context.Configuration, _server.Data, programs);
+        var higher = await control.ReadHigherLimitsAsync(values, cancellationToken);
+        higher.ForEach(limit => values[limit.Key] = $"{limit.Value}");
+        return higher.Count > 0;
+    }
+
+    private async Task<bool> IsWaitingForWalAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using var session = await _server.ConnectAsync(Database, cancellationToken);
+            return await session.QueryAsync(
+                "SELECT FROM pg_stat_activity WHERE wait_event = 'RecoveryRetrieveRetryInterval'"
+            )
+                is [_];
+        }
+        catch (NpgsqlException e) when (e.IsTransient)
+        {
+            return false; // The server is exiting, and its log has the cause.
+        }
+    }
+
+    private async Task<StepOutcome> ExamineAsync(
+        ClusterState cluster,
+        BackupVerdict verdict,
+        CancellationToken cancellationToken
+    )
+    {
+        await using var session = await _server.ConnectAsync(Database, cancellationToken);
+        var row = (
+            await session.QueryAsync(
+                "SELECT pg_last_wal_replay_lsn()::text, (extract(epoch FROM pg_last_xact_replay_timestamp()) * 1e6)::bigint, current_user::text"
+            )
+        )[0];
+        DateTimeOffset? lastCommit = row[1] is long micros
+            ? DateTimeOffset.UnixEpoch + TimeSpan.FromMicroseconds(micros)
+            : null;
+        var commit = (_finalCommitAt ?? lastCommit) is { } at
+            ? $", and its last commit is from {_target.Format(at)}"
+            : "";
+        var databases = new RestoredDatabases(_server, session, cancellationToken);
+        var defects = await databases.FindDefectsAsync();
+        if (lastCommit > _target.Time)
+        {
+            defects.Add("the backup has ended after the target, so the data has later commits");
+        }
+
+        var end = _target.End && Lsn.TryParse($"{row[0]}", out var lsn) ? CheckEnd(cluster, verdict, lsn) : new();
+        var needsInspection = defects.Count > 0 || verdict.Defect is not null || end.NeedsInspection;
+        var (access, lockWarning) =
+            _isInspected || needsInspection
+                ? await OpenInspectionAsync(session, $"{row[2]}", cancellationToken)
+                : ("", null);
+        return new()
+        {
+            Note = $"The restored data ends at {row[0]}{commit}.{access}",
+            Warning = StepOutcome.Join([
+                .. defects,
+                DescribeChoice(verdict),
+                end.Warning,
+                await databases.DescribeSubscriptionsAsync(),
+                lockWarning,
+            ]),
+            NotChecked = end.NotChecked,
+            NeedsInspection = needsInspection,
+        };
+    }
+
+    /// <returns>A sentence on how to connect, and a warning if some relations cannot be read.</returns>
+    private async Task<(string Access, string? Warning)> OpenInspectionAsync(
+        SqlSession session,
+        string user,
+        CancellationToken cancellationToken
+    )
+    {
+        if (
+            await new RestoredDatabases(_server, session, cancellationToken).FindLockedRelationAsync() is not { } locked
+        )
+        {
+            return (DescribeAccess(_server), null);
+        }
+
+        var copy = new InspectionCopy(_context, _server);
+        if (await copy.TryStartAsync(_tool, session, cancellationToken) is not { } problem)
+        {
+            return (DescribeAccess(copy.Server), null);
+        }
+
+        return (
+            DescribeAccess(_server),
+            $"relations that are locked at this target, such as {locked}, cannot be read before the cutover, because a copy without locks has failed ({problem})"
+        );
+
+        string DescribeAccess(PrivateServer server)
+        {
+            string[] psql = ["psql", "-h", server.SocketDirectory, "-p", $"{PrivateServer.Port}", "-U", user, Database];
+            var command = string.Join(' ', psql.Select(ShellArguments.Quote));
+            return $" To read it on {_context.Options.Name}, as {Environment.UserName}: {command}";
+        }
+    }
+
+    /// <summary>A standby waits at a missing or damaged segment just as it does at the end of the archive.</summary>
+    private StepOutcome CheckEnd(ClusterState cluster, BackupVerdict verdict, Lsn replayed)
+    {
+        // The last record may continue in a segment that was never archived.
+        var wal = WalPageReader.FindLast(Path.Join(_server.Data, "pg_wal"), systemIdentifier: null);
+        var read = (wal is null ? null : new WalRecordReader(wal).FindMissingPage(replayed)) ?? replayed;
+        if (read < verdict.WalEnd)
+        {
+            return ReportLoss($"the WAL is damaged at {replayed}, so the commits up to {verdict.WalEnd} are lost");
+        }
+
+        // A primary is always in a segment that it has not archived, so only a complete one is known to be missing.
+        var end = GetEnd(cluster);
+        var written = end.Timeline == cluster.LastPrimaryTimeline ? cluster.Status.Optime : end.Lsn;
+        if (wal is not null && written.Value / wal.Size > read.Value / wal.Size)
+        {
+            return ReportLoss(
+                $"there is a gap between the restored WAL and {written}, which the last primary had reached"
+            );
+        }
+
+        var subject = verdict.WalEnd.IsKnown
+            ? "commits after the last archived segment"
+            : "whether the archive has later WAL";
+        return new() { NotChecked = subject };
+
+        StepOutcome ReportLoss(string loss) => new() { Warning = loss, NeedsInspection = !_target.AcceptLoss };
+    }
+
+    private StepFailedException DescribeExit() =>
+        _restored.DescribeExit(
+            _target.Name is not null
+                ? "the restore point was not found; check its name, --timeline and the WAL archive"
+                : "the WAL archive ends or has a gap before the target; check the target, or use --to-end",
+            "a tablespace was created between the backup and the target; choose an earlier target, or see docs/operate/restore.md#create-the-cluster-again-from-a-backup"
+        );
+}

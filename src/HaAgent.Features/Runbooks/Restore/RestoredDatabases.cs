@@ -1,0 +1,133 @@
+using HaAgent.Features.Runbooks.Cutover;
+using HaAgent.Platform.FileSystem;
+using HaAgent.Postgres.Connections.Sql;
+using Npgsql;
+
+namespace HaAgent.Features.Runbooks.Restore;
+
+/// <summary>Examines the databases of a restored server, and makes them safe to put into service.</summary>
+/// <param name="session">A connection to that server.</param>
+internal sealed class RestoredDatabases(PrivateServer server, SqlSession session, CancellationToken cancellationToken)
+{
+    private const string Subscriptions = """
+        SELECT datname::text, quote_ident(subname) FROM pg_subscription JOIN pg_database d ON d.oid = subdbid
+         WHERE subenabled ORDER BY 1, 2
+        """;
+
+    /// <summary>A login to these databases could wait forever. System catalogs have OIDs below 16384.</summary>
+    private const string WithLockedCatalog = """
+        SELECT datname::text FROM pg_locks JOIN pg_database d ON d.oid = database
+         WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock' AND relation < 16384
+        """;
+
+    /// <summary>Returns a clause for each database that cannot be used, and each tablespace without files.</summary>
+    /// <remarks>Recovery leaves them so if it stops inside DROP DATABASE or DROP TABLESPACE.</remarks>
+    public async Task<List<string>> FindDefectsAsync()
+    {
+        const string Databases = $"SELECT datname::text FROM pg_database WHERE datallowconn EXCEPT {WithLockedCatalog}";
+        var defects = new List<string>();
+        foreach (var database in await session.QueryAsync(Databases))
+        {
+            try
+            {
+                await using var login = await server.ConnectAsync($"{database[0]}", cancellationToken);
+            }
+            catch (PostgresException e)
+            {
+                defects.Add($"the database {database[0]} is unusable at this target ({e.MessageText})");
+            }
+        }
+
+        defects.AddRange(
+            from tablespace in await ListTablespacesAsync()
+            where !Directory.Exists(tablespace.Link) || Directory.GetDirectories(tablespace.Link) is []
+            select $"the tablespace {tablespace.Name} is partly dropped at this target"
+        );
+        return defects;
+    }
+
+    /// <summary>Names a relation that an open transaction has locked; null if there is none.</summary>
+    /// <remarks>Temporary relations and those that the transaction has created do not count.</remarks>
+    public async Task<string?> FindLockedRelationAsync()
+    {
+        const string Locks = """
+            SELECT datname::text, array_agg(relation)::text
+              FROM pg_locks JOIN pg_database d ON d.oid = database OR (database = 0 AND datname = current_database())
+             WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock' AND datallowconn GROUP BY 1 ORDER BY 1
+            """;
+        if (await session.QueryAsync(WithLockedCatalog) is [var first, ..])
+        {
+            return $"a system catalog in {first[0]}";
+        }
+
+        foreach (var row in await session.QueryAsync(Locks))
+        {
+            try
+            {
+                await using var database = await server.ConnectAsync($"{row[0]}", cancellationToken);
+                var names = await database.QueryAsync(
+                    $"SELECT relname::text FROM pg_class WHERE oid = ANY ('{row[1]}') AND relpersistence <> 't' ORDER BY oid"
+                );
+                if (names.Count > 0)
+                {
+                    return $"{names[0][0]} in {row[0]}";
+                }
+            }
+            catch (PostgresException)
+            {
+                // FindDefectsAsync reports a database that is unusable.
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns a warning that names the enabled subscriptions, or null if there are none.</summary>
+    public async Task<string?> DescribeSubscriptionsAsync()
+    {
+        var names = (await session.QueryAsync(Subscriptions)).ConvertAll(row => $"{row[1]} in {row[0]}");
+        return names.Count == 0
+            ? null
+            : $"the cutover disables these subscriptions, which would skip the changes since the target and must be initialized again: {string.Join(", ", names)}";
+    }
+
+    /// <summary>
+    /// Disables the subscriptions. Their publishers would resume at the position that the cluster had confirmed before
+    /// the restore, and so skip the changes since the target.
+    /// </summary>
+    /// <remarks>ALTER SUBSCRIPTION makes the same change, but needs a database that allows connections.</remarks>
+    public Task DisableSubscriptionsAsync() =>
+        session.ExecuteAsync("UPDATE pg_catalog.pg_subscription SET subenabled = false WHERE subenabled");
+
+    /// <summary>Returns a warning that names the prepared transactions, or null if there are none.</summary>
+    /// <remarks>The view shows them only after the recovery has ended.</remarks>
+    public async Task<string?> DescribePreparedTransactionsAsync()
+    {
+        var rows = await session.QueryAsync("SELECT format('%L in %I', gid, database) FROM pg_prepared_xacts");
+        return rows.Count == 0
+            ? null
+            : $"these transactions are prepared again, and hold their locks until COMMIT PREPARED or ROLLBACK PREPARED: {string.Join(", ", rows.Select(row => row[0]))}";
+    }
+
+    /// <summary>Removes the links that the replay of DROP TABLESPACE was not permitted to remove.</summary>
+    public async Task RemoveDroppedTablespacesAsync()
+    {
+        RestoredServer.PermitLinks(server.Data);
+        var directory = Path.Join(server.Data, "pg_tblspc");
+        var used = (await ListTablespacesAsync()).Select(tablespace => tablespace.Link);
+        foreach (var link in Directory.GetFileSystemEntries(directory).Except(used))
+        {
+            // An in-place tablespace is a directory. The target of a link is not touched.
+            UnixFileSystem.DeleteDirectoryIfExists(link);
+            File.Delete(link);
+        }
+
+        UnixFileSystem.FsyncDirectory(directory);
+    }
+
+    private async Task<List<(string Name, string Link)>> ListTablespacesAsync()
+    {
+        var rows = await session.QueryAsync("SELECT spcname::text, oid::text FROM pg_tablespace WHERE oid >= 16384");
+        return rows.ConvertAll(row => ($"{row[0]}", Path.Join(server.Data, "pg_tblspc", $"{row[1]}")));
+    }
+}

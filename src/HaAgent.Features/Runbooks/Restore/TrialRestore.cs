@@ -1,0 +1,163 @@
+using System.Text.Json.Nodes;
+using HaAgent.Features.Runbooks.Backup;
+using HaAgent.Features.Runbooks.Cutover;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Operations;
+using HaAgent.Model.Server;
+using HaAgent.Platform.FileSystem;
+using HaAgent.Postgres.Configuration.Versions;
+using HaAgent.Postgres.Connections.Sql;
+using HaAgent.Postgres.Provisioning.Directories;
+using HaAgent.Postgres.Server.Control;
+using HaAgent.Postgres.Server.Monitoring;
+using Npgsql;
+
+namespace HaAgent.Features.Runbooks.Restore;
+
+/// <summary>Restores the latest backup into a scratch directory, recovers it, and runs the check query.</summary>
+/// <remarks>A failure is a <see cref="StepFailedException"/>.</remarks>
+public sealed class TrialRestore
+{
+    private const string Remedy = "run haagentctl backup create, and repeat the test";
+    private const string SpaceRemedy = "set haagent.backup.scratch_dir";
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+
+    private readonly ServerContext _context;
+    private readonly BackupTool _tool;
+    private readonly JsonObject _settings;
+    private readonly PrivateServer _server;
+    private readonly string _parent;
+    private readonly string _prefix;
+    private readonly string _root;
+
+    internal TrialRestore(ServerContext context, BackupTool tool, JsonObject settings)
+    {
+        (_context, _tool, _settings) = (context, tool, settings);
+        _parent = BackupSchema.ScratchDirectory.Read(settings) ?? Path.GetDirectoryName(context.DataDirectory)!;
+
+        // Members may share the parent, and so may other users, who must not be able to predict the name.
+        _prefix = $"haagent-verify-{PrivateServer.Abbreviate($"{context.Options.Scope}/{context.Options.Name}")}";
+        _root = Path.Join(_parent, $"{_prefix}-{Guid.NewGuid():N}");
+        _server = new(context, Path.Join(_root, "data"));
+    }
+
+    /// <summary>Checks that the latest backup is usable, and that there is room for it. Changes nothing.</summary>
+    /// <returns>The latest backup.</returns>
+    public async Task<BackupInfo> CheckAsync(CancellationToken cancellationToken)
+    {
+        var backups = await _tool.ListAsync(cancellationToken);
+        if (await _tool.JudgeLatestAsync(backups, cancellationToken) is not [var verdict, ..])
+        {
+            throw new StepFailedException("there is no backup; run haagentctl backup create");
+        }
+
+        StepFailedException.Require(verdict.Defect is null, $"{verdict.Problem}; {Remedy}");
+        var latest = verdict.Backup;
+        RequireTrustedParent();
+        DiskSpace.Require(latest.Bytes, SpaceRemedy, _root);
+        return latest;
+    }
+
+    /// <summary>Recovers up to the restore point, so that a gap in the archive is a failure.</summary>
+    public async Task<StepOutcome> RunAsync(string restorePoint, CancellationToken cancellationToken)
+    {
+        await CleanUpAsync();
+        var latest = await CheckAsync(cancellationToken);
+        try
+        {
+            PrivateDirectory.Create(_root);
+            RequireTrustedParent(); // Another user may have created a missing parent first.
+            UnixFileSystem.CreatePrivateDirectories(_server.Data);
+            await _tool.RestoreAsync(_server.Data, latest, tablespaces: [], cancellationToken);
+            await RecoverAsync(restorePoint, cancellationToken);
+            await RunQueryAsync(cancellationToken);
+            return new() { NotChecked = $"backups other than {latest.Label}" };
+        }
+        finally
+        {
+            await CleanUpAsync();
+        }
+    }
+
+    /// <summary>Stops and removes what a test has left, including that of a previous agent.</summary>
+    public async Task CleanUpAsync()
+    {
+        // Elsewhere, another user could give any directory of this user the name of a test.
+        var canSearch = UnixFileSystem.IsReadable(_parent) && FindProblemOfParent() is null;
+        var roots = canSearch ? Directory.GetDirectories(_parent, $"{_prefix}*") : [_root];
+        foreach (var root in roots.Where(PrivateDirectory.IsOwn))
+        {
+            var server = new PrivateServer(_context, Path.Join(root, "data"));
+            await server.RemoveAsync();
+            RestoredServer.PermitLinks(server.Data);
+            UnusedData.Verify(_context, server.Data).Delete(root);
+        }
+    }
+
+    private string? FindProblemOfParent()
+    {
+        var isInPod = Environment.GetEnvironmentVariable("KUBERNETES_SERVICE_HOST") is not null;
+        return new PathTrust(_context.DataDirectory, isInPod).FindProblem(_parent);
+    }
+
+    private void RequireTrustedParent()
+    {
+        if (FindProblemOfParent() is { } problem)
+        {
+            throw new StepFailedException($"{problem}, or change haagent.backup.scratch_dir");
+        }
+    }
+
+    private async Task RecoverAsync(string restorePoint, CancellationToken cancellationToken)
+    {
+        var restored = new RestoredServer(_context, _tool, _server);
+        restored.Isolate(_root);
+        var timeline = (_context.Readings.Latest.Sql as SqlReading.Answered)?.Timeline.Value ?? 0;
+        var values = restored.Prepare(new(Name: restorePoint, Timeline: timeline));
+        values["recovery_target_action"] = "promote";
+        values["max_worker_processes"] = "0";
+        values["hot_standby"] = values["archive_mode"] = values["fsync"] = "off";
+
+        // The WAL may be from a time with a higher limit.
+        values["max_prepared_transactions"] =
+            $"{Math.Max(500, ValueParsers.ParseInteger(values["max_prepared_transactions"]) ?? 0)}";
+        _server.Configure(values);
+        await _server.StartAsync(binDirectory: null, cancellationToken);
+        while (_server.PidFile is var file && file is not { Status: PostmasterStatus.Ready })
+        {
+            if (file is null)
+            {
+                throw restored.DescribeExit(
+                    $"the WAL archive has a gap; {Remedy}",
+                    "a tablespace is newer than the last backup; run haagentctl backup create"
+                );
+            }
+
+            DiskSpace.Require(bytes: 0, SpaceRemedy, _root);
+            await Task.Delay(PollInterval, _context.Clock, cancellationToken);
+        }
+    }
+
+    private async Task RunQueryAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using var session = await _server.ConnectAsync(
+                BackupSchema.CheckDatabase.Read(_settings),
+                cancellationToken,
+                settings: SessionSettings.ForScript(PostgresVersion.Unknown)
+            );
+            if (
+                await session.QueryAsync(BackupSchema.CheckQuery.Read(_settings)) is not [[not (null or false), ..], ..]
+            )
+            {
+                throw new StepFailedException("haagent.backup.check_query has returned false, null or no row");
+            }
+        }
+        catch (NpgsqlException e)
+        {
+            throw new StepFailedException("haagent.backup.check_query has failed", SqlErrors.Describe(e));
+        }
+    }
+}

@@ -1,0 +1,267 @@
+using HaAgent.Features.Runbooks.Backup;
+using HaAgent.Features.Runbooks.Cutover;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Operations;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Platform.FileSystem;
+using HaAgent.Postgres.Configuration.Versions;
+using HaAgent.Postgres.Connections.Libpq;
+using HaAgent.Postgres.Connections.Sql;
+using HaAgent.Postgres.Server.Control;
+using HaAgent.Postgres.Server.Monitoring;
+using HaAgent.Postgres.Wal.Archiving;
+using Npgsql;
+
+namespace HaAgent.Features.Runbooks.Upgrade;
+
+/// <summary>Upgrades the local data: a primary with <c>pg_upgrade</c>, a replica from its result.</summary>
+internal sealed class MajorUpgrade(
+    ServerContext context,
+    BackupTool tool,
+    NewPrograms programs,
+    ClusterOperation operation
+) : IUpgradeData
+{
+    private const int ChunkBytes = 4 << 20;
+
+    private readonly DataExchange _exchange = new(context, operation.Generation);
+
+    public bool HasNewData => _exchange.HasNewData;
+
+    /// <summary>Holds the name of the bootstrap superuser, which cannot be queried after the shutdown.</summary>
+    private string UserFile => Path.Join(_exchange.Root, "user");
+
+    /// <summary>
+    /// Returns the databases that accept connections. A limit of -2 marks one that is partly dropped.
+    /// </summary>
+    public static async Task<List<string>> ListDatabasesAsync(
+        ServerContext context,
+        CancellationToken cancellationToken
+    )
+    {
+        const string Query = "SELECT datname::text FROM pg_database WHERE datallowconn AND datconnlimit <> -2";
+        await using var session = await context.ConnectAsync(NewPrograms.QueryTimeout, cancellationToken);
+        return (await session.QueryAsync(Query)).ConvertAll(row => $"{row[0]}");
+    }
+
+    /// <summary>Runs the statements in each database, and returns all of their rows.</summary>
+    public static async Task<List<object?[]>> QueryDatabasesAsync(
+        ServerContext context,
+        string[] statements,
+        CancellationToken cancellationToken
+    )
+    {
+        var rows = new List<object?[]>();
+        foreach (var database in await ListDatabasesAsync(context, cancellationToken))
+        {
+            await using var session = await context.ConnectForLongWorkAsync(database, cancellationToken);
+            foreach (var statement in statements)
+            {
+                rows.AddRange(await session.QueryAsync(statement));
+            }
+        }
+
+        return rows;
+    }
+
+    public Task<StepOutcome> CheckAsync(ClusterState cluster, CancellationToken cancellationToken) =>
+        new UpgradeCheck(context, programs, tool, _exchange).RunAsync(
+            cluster,
+            operation.Request.AllowSlotLoss,
+            cancellationToken
+        );
+
+    public async Task DeleteOldAsync()
+    {
+        if (!_exchange.KeepsOld)
+        {
+            await _exchange.DeleteOldAsync(await DataExchange.IsServerRunningAsync(context));
+        }
+    }
+
+    public async Task<NewData> ConvertAsync(Timeline unused, CancellationToken cancellationToken)
+    {
+        var wal = new KeptWalDirectory(Path.Join(context.DataDirectory, "pg_wal"));
+        var (oldServer, newServer) = (
+            new PrivateServer(context, _exchange.Old),
+            new PrivateServer(context, _exchange.New)
+        );
+        var parameters = oldServer.GetNeededParameters();
+        if (
+            ValueParsers.ParseBool(parameters.GetValueOrDefault("archive_mode", "off")) != false
+            && wal.ListReady().Concat(wal.List()).FirstOrDefault() is { } file
+        )
+        {
+            throw new StepFailedException(
+                $"the WAL file {file} was not archived at the shutdown; check archive_command"
+            );
+        }
+
+        // The old server must still retain its WAL for the archive and the replicas, in case of a rollback.
+        oldServer.Configure(parameters);
+        newServer.Configure(new(parameters) { ["archive_mode"] = "off" });
+        string[] arguments =
+        [
+            .. programs.GetUpgradeArguments(newServer, await File.ReadAllTextAsync(UserFile, cancellationToken)),
+            $"--old-datadir={oldServer.Data}",
+            $"--old-options={oldServer.GetOptions()}",
+        ];
+
+        // In the data directory, the agent would take the server that pg_upgrade starts for a primary.
+        _exchange.MoveOut();
+        await programs.RunAsync("pg_upgrade", newServer.Data, arguments, cancellationToken);
+        WriteCatalogArchive();
+        var control = PgControlFile.Read(newServer.Data);
+        _exchange.MarkReady(keepsOld: false);
+        return new(control.SystemIdentifier, control.Checkpoint);
+    }
+
+    public Task InstallAsync()
+    {
+        _exchange.Install();
+        return Task.CompletedTask;
+    }
+
+    public async Task LinkAsync(Upstream primary, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await _exchange.BeginAsync();
+            UnixFileSystem.CreatePrivateDirectories(Path.Join(_exchange.New, DataExchange.TemporaryStatistics));
+            await using (
+                var archive = File.Create(
+                    Path.Join(_exchange.Root, "catalogs.tar"),
+                    ChunkBytes,
+                    FileOptions.DeleteOnClose
+                )
+            )
+            {
+                await DownloadAsync(context, primary.ConnUrl, _exchange.ArchiveName, archive, cancellationToken);
+                archive.Position = 0;
+                CatalogArchive.Extract(archive, context.DataDirectory, _exchange.New);
+            }
+
+            await TurnIntoStandbyAsync(cancellationToken);
+            await programs.RunAsync("initdb", _exchange.New, ["--sync-only", _exchange.New], cancellationToken);
+            _exchange.MarkReady(keepsOld: false);
+            _exchange.Install();
+        }
+        catch (Exception e)
+            when (e
+                    is IOException
+                        or InvalidDataException
+                        or UnauthorizedAccessException
+                        or NpgsqlException
+                        or TimeoutException
+                        or StepFailedException
+            )
+        {
+            await _exchange.RevertAsync();
+            throw e as StepFailedException
+                ?? new("the catalogs of the new primary cannot be fetched or installed", e.Message);
+        }
+    }
+
+    public Task RevertAsync() => _exchange.RevertAsync();
+
+    public async Task<StepOutcome> PrepareAsync(ClusterState cluster, CancellationToken cancellationToken)
+    {
+        context.Configuration.SetUpgradedPrograms(programs.Version.Major, programs.BinDirectory);
+        if (operation.Request.Member == context.Options.Name)
+        {
+            await _exchange.BeginAsync();
+            AtomicFile.Write(UserFile, await programs.InitializeAsync(_exchange.New, cancellationToken));
+            await programs.RunAsync("initdb", _exchange.New, ["--sync-only", _exchange.New], cancellationToken);
+        }
+
+        return new();
+    }
+
+    /// <summary>With the control file of a primary, the data would count as a second history of timeline 1.</summary>
+    private async Task TurnIntoStandbyAsync(CancellationToken cancellationToken)
+    {
+        var server = new PrivateServer(context, _exchange.New);
+        AtomicFile.WriteData(Path.Join(server.Data, DataDirectoryReader.StandbySignal), "", context.DataDirectory);
+        server.Configure(server.GetNeededParameters());
+        await server.StartAsync(programs.BinDirectory, cancellationToken);
+        await server.StopAsync(cancellationToken);
+        if (PgControlFile.Read(server.Data).State != ControlState.ShutDownInRecovery)
+        {
+            throw new StepFailedException(
+                "the upgraded data does not start as a standby",
+                FailureCause.Quote(server.Log)
+            );
+        }
+    }
+
+    private void WriteCatalogArchive()
+    {
+        using var file = UnixFileSystem.CreateFile(
+            Path.Join(context.DataDirectory, _exchange.ArchiveName),
+            UnixFileMode.UserRead | UnixFileMode.UserWrite
+        );
+        CatalogArchive.Write(_exchange.Old, _exchange.New, file);
+        file.Flush(flushToDisk: true);
+    }
+
+    /// <summary>Copies a file from another member's data directory.</summary>
+    public static async Task DownloadAsync(
+        ServerContext context,
+        string? connUrl,
+        string file,
+        Stream target,
+        CancellationToken cancellationToken
+    )
+    {
+        var address = UpstreamAddress.TryParse(connUrl ?? "", out var parsed)
+            ? parsed
+            : throw new IOException("the leader has an invalid conn_url");
+        await using var session = await context.ConnectAsync(
+            address,
+            NewPrograms.QueryTimeout,
+            cancellationToken,
+            statementTimeoutMs: 0
+        );
+        while (
+            await session.QueryAsync(PostgresQueries.ReadFileChunk, file, $"{target.Position}", $"{ChunkBytes}")
+                is [[byte[] { Length: > 0 } chunk]]
+        )
+        {
+            await target.WriteAsync(chunk, cancellationToken);
+            session.SetDeadline(context.Clock, NewPrograms.QueryTimeout, cancellationToken);
+        }
+    }
+
+    public async Task<StepOutcome> FinishAsync(CancellationToken cancellationToken)
+    {
+        string[] firstStage =
+        [
+            "SET default_statistics_target = 1",
+            "SET vacuum_cost_delay = 0",
+            "ANALYZE (SKIP_LOCKED)",
+        ];
+        await Task.WhenAll(
+            tool.UsesPgBackRest ? tool.UpgradeStanzaAsync(cancellationToken) : Task.CompletedTask,
+            programs.Version.Has(PostgresCapability.UpgradedStatistics)
+                ? Task.CompletedTask
+                : QueryDatabasesAsync(context, firstStage, cancellationToken)
+        );
+        return new();
+    }
+
+    public async Task<StepOutcome> AnalyzeAsync(CancellationToken cancellationToken)
+    {
+        const string Outdated =
+            "SELECT format('%s in %s', name, current_database()) FROM pg_available_extensions WHERE installed_version <> default_version";
+        var extensions = await QueryDatabasesAsync(context, ["ANALYZE (SKIP_LOCKED)", Outdated], cancellationToken);
+        return new()
+        {
+            Warning =
+                extensions.Count > 0
+                    ? $"run ALTER EXTENSION ... UPDATE for {string.Join(", ", extensions.Select(row => row[0]))}"
+                    : null,
+        };
+    }
+}

@@ -1,0 +1,358 @@
+using HaAgent.Features.Runbooks.Backup;
+using HaAgent.Features.Runbooks.Cutover;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Operations;
+using HaAgent.Postgres.Configuration.Parameters;
+using HaAgent.Postgres.Configuration.Versions;
+using HaAgent.Postgres.Connections.Libpq;
+using HaAgent.Postgres.Connections.Sql;
+using HaAgent.Postgres.Server.Monitoring;
+using HaAgent.Postgres.Wal.Archiving;
+using HaAgent.Postgres.Wal.Files;
+using Npgsql;
+
+namespace HaAgent.Features.Runbooks.Upgrade;
+
+/// <summary>Tries the member's settings, extensions and locales on an empty server of the new version.</summary>
+/// <remarks>A failure is a <see cref="StepFailedException"/>.</remarks>
+internal sealed class UpgradeCheck(ServerContext context, NewPrograms programs, BackupTool tool, DataExchange scratch)
+{
+    /// <summary>Returns what a database needs, each with a statement that fails without it.</summary>
+    private const string Requirements = """
+        SELECT format('the extension %s', extname),
+               format('SELECT 1 / count(*) FROM pg_available_extensions WHERE name = %L', extname)
+          FROM pg_extension
+        UNION ALL
+        SELECT DISTINCT format('the library %s', probin), format('LOAD %L', probin)
+          FROM pg_proc WHERE probin <> '' AND oid >= 16384
+        UNION ALL
+        SELECT format('the locale %s', datcollate),
+               format('DO $$BEGIN PERFORM set_config(''lc_time'', %L, true); END$$', datcollate)
+          FROM pg_database
+        UNION ALL
+        SELECT 'ICU', 'SELECT 1 / count(*) FROM pg_collation WHERE collname = ''und-x-icu'''
+          FROM pg_database d WHERE to_jsonb(d) ->> 'datlocprovider' = 'i'
+        UNION ALL
+        SELECT format('the parameter %s that ALTER ROLE or ALTER DATABASE sets', name),
+               format('SELECT current_setting(%L)', name)
+          FROM pg_db_role_setting, unnest(setconfig) AS entry, split_part(entry, '=', 1) AS name
+         WHERE name NOT LIKE '%.%'
+        """;
+
+    private const string CatalogBytes = """
+        SELECT sum(pg_total_relation_size(oid))::bigint FROM pg_class
+         WHERE relnamespace = 'pg_catalog'::regnamespace AND relkind = 'r' AND relname <> 'pg_largeobject'
+        """;
+
+    /// <summary>These would make the second server compete with the first, or write to its files.</summary>
+    private static readonly string[] OmittedParameters =
+    [
+        "include",
+        "include_dir",
+        "include_if_exists",
+        "data_directory",
+        "external_pid_file",
+        "shared_buffers",
+        "logging_collector",
+        "log_destination",
+        "archive_mode",
+        "archive_library",
+        "synchronous_standby_names",
+        "synchronized_standby_slots",
+    ];
+
+    private readonly PrivateServer _server = new(context, scratch.New);
+    private readonly PostgresVersion _old = PostgresVersion.OfDataDirectory(context.DataDirectory);
+    private readonly List<string> _warnings = [];
+
+    private int Major => programs.Version.Major;
+
+    public async Task<StepOutcome> RunAsync(
+        ClusterState cluster,
+        bool allowSlotLoss,
+        CancellationToken cancellationToken
+    )
+    {
+        if (Major <= _old.Major || programs.Version.IsUntested)
+        {
+            throw new StepFailedException(
+                $"the data has version {_old.Major}; choose a higher one, up to {PostgresVersion.NewestMajor}"
+            );
+        }
+
+        scratch.CheckLayout();
+
+        // The catalogs are dumped, restored, logged, and packed for the replicas.
+        var catalogs = await MajorUpgrade.QueryDatabasesAsync(context, [CatalogBytes], cancellationToken);
+        DiskSpace.Require(4 * catalogs.Sum(row => (long)row[0]!), "free some space", scratch.Root);
+        var rehearsal = new StepOutcome();
+        try
+        {
+            await scratch.BeginAsync();
+            var user = await programs.InitializeAsync(_server.Data, cancellationToken);
+            await (
+                tool.UsesPgBackRest
+                    ? CheckPgBackRestAsync(cancellationToken)
+                    : CheckArchiveAsync(cluster, cancellationToken)
+            );
+            await TryServerAsync(user, cancellationToken);
+            if (cluster.LeaderName.Value == context.Options.Name)
+            {
+                await CheckReplicationAsync(cluster, allowSlotLoss, cancellationToken);
+                await CheckBackupAsync(cancellationToken);
+                await RunPgUpgradeCheckAsync(user, cancellationToken);
+                rehearsal = await new UpgradeRehearsal(context, programs, _server, user).RunAsync(cancellationToken);
+            }
+            else
+            {
+                await CheckDownloadAsync(cluster, cancellationToken);
+            }
+        }
+        finally
+        {
+            await scratch.DeleteNewAsync();
+        }
+
+        return rehearsal with
+        {
+            Note = StepOutcome.Join(
+                $"{context.Options.Name} can run its databases and settings with {programs.BinDirectory}",
+                rehearsal.Note
+            ),
+            Warning = StepOutcome.Join([
+                .. _warnings,
+                rehearsal.Warning,
+                programs.Warnings.Count > 0 ? "check the objects that pg_upgrade warns of" : null,
+            ]),
+            CanBackUp = tool.CanCreate,
+            HasBackup = !tool.CanList || await tool.ListAsync(cancellationToken) is [_, ..],
+        };
+    }
+
+    private async Task TryServerAsync(string user, CancellationToken cancellationToken)
+    {
+        // A line that refers to another file would not find it from here.
+        var values = ReadParameters();
+        var hba = File.ReadLines(values["hba_file"])
+            .Where(line =>
+                !line.Contains('@', StringComparison.Ordinal) && !line.StartsWith("include", StringComparison.Ordinal)
+            );
+        _server.Configure(values, hba);
+        await _server.StartAsync(programs.BinDirectory, cancellationToken);
+        if (_server.PidFile is null)
+        {
+            throw new StepFailedException(
+                $"PostgreSQL {Major} does not start with the current settings; correct them, or install what they need",
+                FailureCause.Quote(_server.Log)
+            );
+        }
+
+        var requirements = await MajorUpgrade.QueryDatabasesAsync(context, [Requirements], cancellationToken);
+        await using (var session = await _server.ConnectAsync("template1", cancellationToken, user))
+        {
+            foreach (var row in requirements.DistinctBy(row => row[0]))
+            {
+                try
+                {
+                    await session.ExecuteAsync($"{row[1]}");
+                }
+                catch (PostgresException e)
+                {
+                    throw new StepFailedException(
+                        $"PostgreSQL {Major} lacks {row[0]}; install it, or stop using it",
+                        e.SqlState == PostgresErrorCodes.DivisionByZero ? null : e.MessageText
+                    );
+                }
+            }
+        }
+
+        await _server.StopAsync(cancellationToken);
+    }
+
+    private Dictionary<string, string> ReadParameters()
+    {
+        var values = new Dictionary<string, string>
+        {
+            ["ssl_cert_file"] = "server.crt",
+            ["ssl_key_file"] = "server.key",
+        };
+        var settings = context
+            .ReadConfFiles()
+            .Where(setting => !OmittedParameters.Contains(setting.Name) && !RecoveryParameters.Contains(setting.Name));
+        foreach (var setting in settings)
+        {
+            values[setting.Name] = setting.Name == "stats_temp_directory" ? "pg_stat_tmp" : setting.Value;
+        }
+
+        return values.ToDictionary(
+            entry => entry.Key,
+            entry =>
+                IsTlsPath(entry.Key) && entry.Value.Length > 0
+                    ? Path.GetFullPath(entry.Value, context.DataDirectory)
+                    : entry.Value
+        );
+
+        static bool IsTlsPath(string name) => name.Split('_') is ["ssl", .., "file" or "dir"];
+    }
+
+    private async Task CheckBackupAsync(CancellationToken cancellationToken)
+    {
+        var backups = tool.CanList ? await tool.ListAsync(cancellationToken) : [];
+        if (await tool.JudgeLatestAsync(backups, cancellationToken) is [.., { Problem: { } problem }])
+        {
+            _warnings.Add($"the present data cannot be restored ({problem}), so run haagentctl backup create first");
+        }
+    }
+
+    private async Task CheckPgBackRestAsync(CancellationToken cancellationToken)
+    {
+        const string VersionNotSupported = "[046]";
+        try
+        {
+            await tool.CheckVersionAsync(_server.Data, cancellationToken);
+        }
+        catch (StepFailedException e)
+            when (e.Outcome.Detail?.Contains(VersionNotSupported, StringComparison.Ordinal) == true)
+        {
+            throw new StepFailedException(
+                $"pgBackRest does not support PostgreSQL {Major}; upgrade it first",
+                e.Outcome.Detail
+            );
+        }
+        catch (StepFailedException)
+        {
+            _warnings.Add($"it is unknown whether pgBackRest supports PostgreSQL {Major}");
+        }
+    }
+
+    /// <summary>The new cluster starts again at timeline 1, so it must not meet the old history files.</summary>
+    private async Task CheckArchiveAsync(ClusterState cluster, CancellationToken cancellationToken)
+    {
+        const string Remedy = "put $(cat PG_VERSION) into the archive's path in archive_command and restore_command";
+        var template = context.FindRestoreCommand();
+        if (string.IsNullOrEmpty(template))
+        {
+            if (
+                cluster.LastPrimaryTimeline.Value > 1
+                && context.ReadConfFiles().FindEffective("archive_command")?.Value is [_, ..] command
+                && !command.Contains("PG_VERSION", StringComparison.Ordinal)
+            )
+            {
+                _warnings.Add(
+                    $"archiving can fail after the next promotion unless each version has its own archive; {Remedy}"
+                );
+            }
+
+            return;
+        }
+
+        var commands = new WalArchiveCommands(context) { DataDirectory = _server.Data };
+        foreach (var timeline in new[] { new(2), cluster.LastPrimaryTimeline })
+        {
+            await commands.RunAsync(
+                template,
+                TimelineHistory.GetFileName(timeline),
+                "history",
+                NewPrograms.QueryTimeout,
+                cancellationToken
+            );
+            if (new FileInfo(Path.Join(_server.Data, "history")) is { Exists: true, Length: > 0 })
+            {
+                throw new StepFailedException($"the new version would share the WAL archive of the old one; {Remedy}");
+            }
+        }
+    }
+
+    /// <summary>A rebuild needs the same login, to verify the leader before it removes any data.</summary>
+    private async Task CheckDownloadAsync(ClusterState cluster, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await MajorUpgrade.DownloadAsync(
+                context,
+                cluster.LeaderMember?.ConnUrl,
+                "PG_VERSION",
+                new MemoryStream(),
+                cancellationToken
+            );
+        }
+        catch (NpgsqlException e)
+        {
+            throw new StepFailedException(
+                "the rewind user cannot read the leader's files; check postgresql.authentication.rewind, its privileges and pg_hba",
+                SqlErrors.Describe(e)
+            );
+        }
+    }
+
+    private async Task CheckReplicationAsync(
+        ClusterState cluster,
+        bool allowSlotLoss,
+        CancellationToken cancellationToken
+    )
+    {
+        await using var session = await context.ConnectAsync(NewPrograms.QueryTimeout, cancellationToken);
+        var slots = (
+            await session.QueryAsync("SELECT slot_type, slot_name::text FROM pg_replication_slots WHERE NOT temporary")
+        ).ToLookup(row => row[0], row => $"{row[1]}");
+        var keepsLogical = _old.Has(PostgresCapability.UpgradableLogicalReplication);
+        var lost = slots["logical"].Where(_ => !keepsLogical).ToList();
+        if (lost.Count > 0 && !allowSlotLoss)
+        {
+            throw new StepFailedException(
+                $"pg_upgrade cannot keep the logical slots of version {_old.Major} ({string.Join(", ", lost)}); drop them, or use --allow-slot-loss"
+            );
+        }
+
+        const string Idle = "SELECT slot_name::text FROM pg_replication_slots WHERE plugin IS NOT NULL AND NOT active";
+        if (keepsLogical && await session.QueryAsync(Idle) is [[var idle], ..])
+        {
+            _warnings.Add(
+                $"the logical slot {idle} has no consumer, and any change that it has not sent causes a rollback"
+            );
+        }
+
+        lost.AddRange(slots["physical"].Except(cluster.GetMemberSlotNames()));
+        if (lost.Count > 0)
+        {
+            _warnings.Add($"the consumers of these slots must be initialized again: {string.Join(", ", lost)}");
+        }
+
+        if (!keepsLogical && await session.QueryAsync("SELECT FROM pg_subscription") is [_, ..])
+        {
+            _warnings.Add("the subscriptions will be disabled, and must be refreshed");
+        }
+    }
+
+    private async Task RunPgUpgradeCheckAsync(string user, CancellationToken cancellationToken)
+    {
+        _server.Configure(_server.GetNeededParameters());
+        PassFile.Write(
+            Path.Join(scratch.Root, "pgpass"),
+            new UpstreamAddress("*", context.Options.Port, null),
+            context.Options.Superuser
+        );
+        string[] arguments =
+        [
+            .. programs.GetUpgradeArguments(_server, user),
+            "--check",
+            $"--old-datadir={context.DataDirectory}",
+            $"--old-port={context.Options.Port}",
+            "--old-options=-c port=0", // This is invalid, so that pg_upgrade never starts a primary that has stopped.
+        ];
+        try
+        {
+            await programs.RunAsync("pg_upgrade", _server.Data, arguments, cancellationToken);
+        }
+        catch (StepFailedException e)
+            when (e.Outcome.Detail?.Contains($".s.PGSQL.{context.Options.Port}\" failed", StringComparison.Ordinal)
+                == true
+            )
+        {
+            _warnings.Add(
+                $"pg_upgrade --check cannot log in as {user} on the Unix socket, so it runs only after the shutdown"
+            );
+        }
+    }
+}

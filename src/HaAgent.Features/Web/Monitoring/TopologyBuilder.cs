@@ -1,0 +1,57 @@
+using System.Collections.Immutable;
+using HaAgent.Diagnostics.Explanations;
+using HaAgent.Diagnostics.Members;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Features.Web.Monitoring;
+
+/// <summary>Combines the roles in the DCS with what the members report about their replication connections.</summary>
+internal sealed class TopologyBuilder(ClusterSurvey survey)
+{
+    private readonly ClusterModes _modes = ClusterModes.FromConfig(survey.Cluster.Config, survey.Settings);
+
+    /// <param name="members">The members of the survey, and those whose keys have disappeared recently.</param>
+    public ImmutableArray<MemberSnapshot> Build(IEnumerable<Member> members) =>
+        [.. members.Select(Describe).OrderBy(member => member.Name, StringComparer.Ordinal)];
+
+    private MemberSnapshot Describe(Member member)
+    {
+        var listed = new ListedMember(member, survey.Cluster, _modes);
+        var report = survey.Reports.FirstOrDefault(report => report.Name == member.Name);
+        return new MemberSnapshot
+        {
+            Name = listed.Name,
+            Role = report is null ? "left" : listed.Role,
+            Address = listed.Address is var (host, port) ? $"{host}:{port}" : null,
+            Agent = listed.Agent,
+            Site = member.Site,
+            State = report?.ReplicationState ?? report?.State,
+            Upstream = listed.IsLeader || report is null ? null : FindUpstream(member, report)?.Value,
+            Timeline = report?.Document.GetTimeline("timeline") is { IsKnown: true } timeline ? timeline.Value : null,
+            ReplayLagBytes = listed.IsLeader ? null : GetReplayLag(report),
+            IsRestartPending = report is not null && member.PendingRestart,
+        };
+    }
+
+    /// <remarks>The members are polled at slightly different times, so a standby can appear to be ahead.</remarks>
+    private long? GetReplayLag(MemberReport? report) =>
+        survey.LeaderPosition.IsKnown && report?.Answer is { Replayed.IsKnown: true } standby
+            ? Math.Max(0, survey.LeaderPosition.AheadOf(standby.Replayed).Value)
+            : null;
+
+    private NodeName? FindUpstream(Member member, MemberReport report)
+    {
+        var others = survey.Reports.Where(other => other.Name != member.Name);
+        if (others.FirstOrDefault(other => other.Standbys.Contains(member.Name.Value)) is { } sender)
+        {
+            return sender.Name;
+        }
+
+        // The sender has not responded, or PostgreSQL has altered the application name.
+        return report.ReplicationState == "streaming"
+            ? survey.Cluster.FindMember(member.Tags.ReplicateFrom)?.Name ?? survey.Cluster.Leader?.Name
+            : null;
+    }
+}

@@ -1,0 +1,377 @@
+using System.Text;
+using System.Text.Json;
+using HaAgent.Diagnostics.Events;
+using HaAgent.Model.Events;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
+using HaAgent.Postgres.Server.Persistence;
+
+namespace HaAgent.Hosting.Events;
+
+/// <summary>The events of this member, bounded in size. Thread-safe, and no method waits for the disk.</summary>
+/// <remarks>
+/// Readers are served from memory. A thread that exists only while there is work loads the file and saves new events,
+/// so a full or hung disk affects nothing but the persistence of the journal.
+/// </remarks>
+internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, ILogger logger) : IDisposable
+{
+    private static readonly TimeSpan SlowDiskThreshold = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
+
+    private readonly Lock _lock = new();
+    private readonly List<Entry> _entries = [];
+
+    /// <summary>
+    /// Starts at the current time, so that a cursor from an earlier process is older than every entry.
+    /// </summary>
+    private long _lastSequence = clock.GetUtcNow().ToUnixTimeMilliseconds() * 1000;
+
+    private int _maxSize;
+    private bool _isLoaded;
+    private bool _needsRewrite;
+    private long _savedSequence;
+    private long _fileLength;
+    private string? _loadProblem;
+    private string? _writeProblem;
+    private Instant _diskBusySince;
+    private TaskCompletionSource? _diskWork;
+    private ITimer? _retry;
+
+    /// <summary>Starts a thread. Tests replace it to simulate the limit on processes.</summary>
+    public Action<Thread> StartThread { get; init; } = thread => thread.Start();
+
+    /// <summary>Why the journal is incomplete or is not being saved; null if it is intact or disabled.</summary>
+    public string? Fault
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _maxSize == 0 ? null : DescribeProblem();
+            }
+        }
+    }
+
+    /// <summary>Sets the limit in bytes. The first limit other than 0 starts the loading of the file.</summary>
+    public void SetMaxSize(int maxSize)
+    {
+        lock (_lock)
+        {
+            _maxSize = maxSize;
+            Trim();
+            StartDiskWork();
+        }
+    }
+
+    /// <summary>Adds an event whose texts are printable.</summary>
+    public void Add(ClusterEvent entry)
+    {
+        var line = JsonSerializer.SerializeToUtf8Bytes(entry, EventJson.Default.ClusterEvent);
+        lock (_lock)
+        {
+            if (_maxSize > 0)
+            {
+                _entries.Add(new Entry(++_lastSequence, entry, line));
+                Trim();
+                StartDiskWork();
+            }
+        }
+    }
+
+    /// <summary>Returns the JSON of an <see cref="EventPage"/>.</summary>
+    public byte[] Read(EventQuery query)
+    {
+        Entry[] selected;
+        long cursor;
+        string? problem;
+        lock (_lock)
+        {
+            // A cursor from the future belongs to an earlier process, whose clock was ahead.
+            var after = query.After <= _lastSequence ? query.After : 0;
+            selected =
+            [
+                .. _entries.Where(entry => entry.Sequence > after && entry.Matches(query)).TakeLast(query.Limit),
+            ];
+            (cursor, problem) = (_lastSequence, DescribeProblem());
+        }
+
+        using var body = new MemoryStream(selected.Sum(entry => entry.Size) + 256);
+        using (var writer = new Utf8JsonWriter(body))
+        {
+            writer.WriteStartObject();
+            writer.WriteNumber("cursor", cursor);
+            writer.WriteStartArray("events");
+            Array.ForEach(selected, entry => writer.WriteRawValue(entry.Line, skipInputValidation: true));
+            writer.WriteEndArray();
+            if (problem is not null)
+            {
+                writer.WriteString("problem", problem);
+            }
+
+            writer.WriteEndObject();
+        }
+
+        return body.ToArray();
+    }
+
+    /// <summary>Returns the fences, and the leader changes that followed a failure.</summary>
+    public List<ClusterEvent> ReadInterruptions(DateTimeOffset since)
+    {
+        lock (_lock)
+        {
+            return
+            [
+                .. _entries
+                    .Where(entry => entry.Time >= since)
+                    .Select(entry => entry.Interruption)
+                    .OfType<ClusterEvent>(),
+            ];
+        }
+    }
+
+    /// <summary>Completes when all events have been saved, or the attempt has failed.</summary>
+    public Task FlushAsync()
+    {
+        lock (_lock)
+        {
+            StartDiskWork();
+            return _diskWork?.Task ?? Task.CompletedTask;
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_lock)
+        {
+            _maxSize = 0;
+            _retry?.Dispose();
+        }
+    }
+
+    private string? DescribeProblem()
+    {
+        if (_maxSize == 0)
+        {
+            return "the journal is disabled, because haagent.events.max_size is 0";
+        }
+
+        if (_diskWork is not null && Instant.Now(clock) > _diskBusySince + SlowDiskThreshold)
+        {
+            var consequence = _isLoaded ? "new events are kept only in memory" : "earlier events are missing";
+            return $"the disk of {file.Location} does not respond, so {consequence}";
+        }
+
+        return _writeProblem ?? _loadProblem;
+    }
+
+    /// <summary>
+    /// Shrinks a full journal to three quarters of its limit, so that the file is rarely rewritten. Leader changes may
+    /// keep half of the limit, so that a flood of other events cannot displace them.
+    /// </summary>
+    private void Trim()
+    {
+        var size = _entries.Sum(entry => entry.Size);
+        if (size <= _maxSize)
+        {
+            return;
+        }
+
+        var keptLongerSize = _entries.Where(entry => entry.IsKeptLonger).Sum(entry => entry.Size);
+        _needsRewrite = true;
+        _entries.RemoveAll(entry =>
+        {
+            if (size <= _maxSize / 4 * 3 || (entry.IsKeptLonger && keptLongerSize <= _maxSize / 2))
+            {
+                return false;
+            }
+
+            size -= entry.Size;
+            keptLongerSize -= entry.IsKeptLonger ? entry.Size : 0;
+            return true;
+        });
+        // A journal that is enabled again must not replace the file with its empty memory.
+        _isLoaded &= _maxSize > 0;
+    }
+
+    private bool HasDiskWork =>
+        _maxSize > 0 && (!_isLoaded || _needsRewrite || _entries.Exists(entry => entry.Sequence > _savedSequence));
+
+    private void StartDiskWork()
+    {
+        if (_diskWork is null && HasDiskWork)
+        {
+            _diskWork = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _diskBusySince = Instant.Now(clock);
+
+            // The caller may be the HA loop just before a fence, and Thread.Start waits until the new thread runs.
+            _ = Task.Run(StartDiskThread);
+        }
+    }
+
+    private void StartDiskThread()
+    {
+        try
+        {
+            StartThread(new Thread(DoDiskWork) { IsBackground = true, Name = "haagent-events" });
+        }
+        catch (Exception e) when (e is OutOfMemoryException or ThreadStartException)
+        {
+            // The limit on processes is shared with PostgreSQL, so a burst of connections can exhaust it.
+            OnDiskFailure("the agent cannot start a thread");
+            _ = TakeDiskWork(hasFailed: true);
+        }
+    }
+
+    private void DoDiskWork()
+    {
+        var hasFailed = false;
+        while (TakeDiskWork(hasFailed) is { } work)
+        {
+            try
+            {
+                work();
+            }
+            catch (Exception e) when (e is not OutOfMemoryException)
+            {
+                hasFailed = true;
+                OnDiskFailure(e.Message);
+            }
+        }
+    }
+
+    private Action? TakeDiskWork(bool hasFailed)
+    {
+        lock (_lock)
+        {
+            _diskBusySince = Instant.Now(clock);
+            if (!hasFailed && HasDiskWork)
+            {
+                return _isLoaded ? Save : Load;
+            }
+
+            _diskWork?.SetResult();
+            _diskWork = null;
+            return null;
+        }
+    }
+
+    private void OnDiskFailure(string cause)
+    {
+        lock (_lock)
+        {
+            var access = _isLoaded ? "written" : "read";
+            var problem = $"{file.Location} cannot be {access}, so events are kept only in memory: {cause}";
+            if (_writeProblem is null)
+            {
+                JournalLog.JournalProblem(logger, problem);
+            }
+
+            // The file may end with a part of a line now.
+            (_writeProblem, _needsRewrite) = (problem, true);
+            _retry?.Dispose();
+            _retry = clock.CreateTimer(_ => FlushAsync(), state: null, RetryInterval, Timeout.InfiniteTimeSpan);
+        }
+    }
+
+    private void Load()
+    {
+        var text = file.Read();
+        var lines = text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        var events = lines
+            .Select(line => JsonInput.Deserialize(line, EventJson.Default.ClusterEvent)?.ToPrintable())
+            .OfType<ClusterEvent>()
+            .Select(entry =>
+                (Event: entry, Line: JsonSerializer.SerializeToUtf8Bytes(entry, EventJson.Default.ClusterEvent))
+            )
+            .ToList();
+        var damagedCount = lines.Length - events.Count;
+        if (damagedCount > 0)
+        {
+            file.TryKeepCopy();
+        }
+
+        lock (_lock)
+        {
+            var unsaved = _entries.ToList();
+            _entries.Clear();
+            _entries.AddRange(events.Select(entry => new Entry(++_lastSequence, entry.Event, entry.Line)));
+            _savedSequence = _lastSequence;
+            _entries.AddRange(unsaved.Select(entry => entry with { Sequence = ++_lastSequence }));
+            (_isLoaded, _fileLength) = (true, Encoding.UTF8.GetByteCount(text));
+            _needsRewrite |= damagedCount > 0 || text is [.., not '\n'];
+            Trim();
+            if (damagedCount > 0)
+            {
+                var subject = damagedCount == 1 ? "line was" : "lines were";
+                _loadProblem = $"{file.Location} was corrupt; {damagedCount} damaged {subject} skipped";
+                JournalLog.JournalProblem(logger, _loadProblem);
+            }
+        }
+    }
+
+    private void Save()
+    {
+        Entry[] entries;
+        bool isRewrite;
+        lock (_lock)
+        {
+            if (!_isLoaded)
+            {
+                return;
+            }
+
+            (isRewrite, _needsRewrite) = (_needsRewrite, false);
+            entries = [.. _entries.Where(entry => isRewrite || entry.Sequence > _savedSequence)];
+            _savedSequence = _lastSequence;
+        }
+
+        var text = string.Concat(entries.Select(entry => Encoding.UTF8.GetString(entry.Line) + "\n"));
+        if (isRewrite)
+        {
+            file.Replace(text);
+        }
+
+        var isSaved = isRewrite || file.TryAppend(text, _fileLength);
+        lock (_lock)
+        {
+            _fileLength = (isRewrite ? 0 : _fileLength) + entries.Sum(entry => entry.Size);
+            _needsRewrite |= !isSaved;
+            if (isSaved && _writeProblem is not null)
+            {
+                _writeProblem = null;
+                JournalLog.JournalRecovered(logger, file.Location);
+            }
+        }
+    }
+
+    /// <summary>Keeps an event as its line of JSON, which is its most compact form.</summary>
+    private sealed record Entry(long Sequence, string Id, DateTimeOffset Time, bool IsKeptLonger, byte[] Line)
+    {
+        public Entry(long sequence, ClusterEvent entry, byte[] line)
+            : this(
+                sequence,
+                entry.Id,
+                entry.Time,
+                entry.Kind is EventKinds.LeaderChange or EventKinds.EarlyTakeover,
+                line
+            ) =>
+            Interruption = entry is { Warning: true, Kind: EventKinds.Fence or EventKinds.LeaderChange } ? entry : null;
+
+        /// <summary>The event itself if <see cref="ReadInterruptions"/> returns it; otherwise null.</summary>
+        public ClusterEvent? Interruption { get; }
+
+        public int Size => Line.Length + 1;
+
+        public bool Matches(EventQuery query) => Time >= query.Since && (query.Id is null || query.Id == Id);
+    }
+}
+
+/// <summary>The parameters of <c>GET /events</c>.</summary>
+/// <param name="After">A cursor; 0 selects all events.</param>
+/// <param name="Limit">How many of the last matching events to return.</param>
+internal sealed record EventQuery(
+    long After = 0,
+    DateTimeOffset Since = default,
+    string? Id = null,
+    int Limit = int.MaxValue
+);

@@ -1,0 +1,62 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using HaAgent.Model.Settings;
+using HaAgent.Postgres.Configuration.Settings;
+using static HaAgent.Model.Settings.SettingTraits;
+using static HaAgent.Model.Settings.SettingTypes;
+
+namespace HaAgent.Hosting.Events;
+
+/// <summary>The sections <c>haagent.events</c> and <c>haagent.webhooks</c> of the local configuration.</summary>
+/// <param name="File">The absolute path of the journal; null selects the default location.</param>
+/// <param name="MaxSize">The limit on the journal in bytes; 0 disables the journal.</param>
+internal sealed record EventOptions(string? File, int MaxSize, ImmutableArray<WebhookOptions> Webhooks)
+{
+    /// <exception cref="ConfigurationException">A setting is invalid, or a CA file is unusable.</exception>
+    internal static EventOptions Read(JsonObject root)
+    {
+        var file = JournalSchema.File.Read(root);
+        if (
+            PostgresSchema.DataDirectory.ReadOrDefault(root) is { } dataDirectory
+            && $"{file}/".StartsWith($"{dataDirectory}/", StringComparison.Ordinal)
+        )
+        {
+            throw JournalSchema.File.CreateError(
+                root,
+                "is inside postgresql.data_dir, where a rewind deletes it. Move it out."
+            );
+        }
+
+        return new(file, (int)JournalSchema.MaxSize.Read(root), WebhookOptions.ReadAll(root));
+    }
+}
+
+/// <summary>Declares the section <c>haagent.events</c>.</summary>
+internal static class JournalSchema
+{
+    private const int MinSize = 16 << 10;
+
+    /// <summary>The journal is kept in memory, and must fit into one response.</summary>
+    private const int SizeLimit = 2 << 20;
+
+    internal static readonly SettingSection Section = new("haagent.events") { Traits = RejectsEmpty };
+
+    /// <summary>
+    /// The file of the <see href="docs/operate/events.md#the-journal">event journal</see>. Each member needs its own.
+    /// </summary>
+    /// <value>next to <c>data_dir</c></value>
+    public static readonly Setting<string?> File = Section.Optional(
+        "file",
+        AbsolutePath.Named("the absolute path of a file").Where(path => path[^1] != '/').Select(Path.GetFullPath),
+        AtStartup
+    );
+
+    /// <summary>The limit of the journal. 0 disables the journal.</summary>
+    public static readonly Setting<long> MaxSize = Section.Add(
+        "max_size",
+        Quantity(0, SizeLimit, "B")
+            .Named("from 16kB to 2MB, or 0 to keep no journal")
+            .Where(bytes => bytes is 0 or >= MinSize),
+        "512kB"
+    );
+}

@@ -1,0 +1,39 @@
+using HaAgent.Configuration.Local;
+using HaAgent.Hosting.Options;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Settings;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace HaAgent.Hosting.Extensibility;
+
+/// <summary>A part of the agent that the HA loop does not need. See docs/adr/0066-features.md.</summary>
+internal interface IAgentFeature
+{
+    /// <summary>The feature's sections of the local configuration.</summary>
+    IEnumerable<SettingSection> Sections => [];
+
+    /// <summary>Adds the feature's findings to <c>--validate-config</c>. Changes nothing on the host.</summary>
+    /// <exception cref="ConfigurationException">A setting is invalid, so the check cannot run.</exception>
+    Task CheckAsync(FeatureCheck check, CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>
+    /// Registers hosted services, <c>IRestEndpoints</c>, <c>FeatureMetrics</c>, and optional ports of the HA loop.
+    /// </summary>
+    void AddServices(IServiceCollection services, FeatureContext agent);
+}
+
+/// <summary>The input and the findings of <see cref="IAgentFeature.CheckAsync"/>.</summary>
+/// <param name="Options">The options, read without the invalid settings.</param>
+/// <param name="IgnoresListenPorts">Whether a port that is in use is accepted (the <c>-i</c> option).</param>
+/// <param name="Findings">Those that are not OK are printed as warnings, whatever their severity.</param>
+internal sealed record FeatureCheck(
+    LocalConfiguration Local,
+    FeatureOptions Options,
+    bool IgnoresListenPorts,
+    List<ConfigurationException> Errors,
+    List<Finding> Findings
+)
+{
+    /// <summary>Returns a finding as one line, with its advice and its command.</summary>
+    public static string Format(Finding finding) => $"{finding}. {finding.Advice} Run: {finding.Command}";
+}

@@ -1,0 +1,78 @@
+using System.Text.Json.Nodes;
+using HaAgent.Model.Settings;
+using static HaAgent.Model.Settings.SettingTraits;
+using static HaAgent.Model.Settings.SettingTypes;
+
+namespace HaAgent.Hosting.Guarding;
+
+/// <summary>Whether the agent uses the host's watchdog device.</summary>
+internal enum WatchdogMode
+{
+    /// <summary>The watchdog is not used.</summary>
+    Off,
+
+    /// <summary>The watchdog is used if it is available.</summary>
+    Automatic,
+
+    /// <summary>A node that cannot use the watchdog must not become leader.</summary>
+    Required,
+}
+
+/// <summary>The <c>watchdog</c> section.</summary>
+/// <param name="SafetyMargin">
+/// The watchdog resets the host this long before the leader's lease expires; null for half of the lease.
+/// </param>
+/// <param name="IsPipe">Whether the device is a named pipe for tests (<c>driver: testing</c>).</param>
+internal sealed record WatchdogOptions(WatchdogMode Mode, string Device, TimeSpan? SafetyMargin, bool IsPipe)
+{
+    public static WatchdogOptions Read(JsonObject root) =>
+        new(
+            FencingSchema.Mode.ReadOrDefault(root),
+            FencingSchema.Device.ReadOrDefault(root),
+            FencingSchema.SafetyMargin.ReadOrDefault(root) is { Ticks: >= 0 } margin ? margin : null,
+            FencingSchema.Driver.ReadOrDefault(root) == "testing"
+        );
+}
+
+/// <summary>Declares the settings of the watchdog and of the lease guard.</summary>
+internal static class FencingSchema
+{
+    private static readonly SettingType<WatchdogMode> Modes = Choice(
+        ("off false disable disabled", WatchdogMode.Off),
+        ("automatic auto", WatchdogMode.Automatic),
+        ("required require", WatchdogMode.Required)
+    );
+
+    /// <summary>See <see href="docs/operate/operations.md#configure-a-watchdog">Configure a watchdog</see>.</summary>
+    public static readonly SettingSection Watchdog = new("watchdog");
+
+    /// <summary>
+    /// <c>automatic</c> uses the device if it is usable. With <c>required</c>, a member without a usable device does
+    /// not become leader.
+    /// </summary>
+    public static readonly Setting<WatchdogMode> Mode = Watchdog
+        .Add("mode", Modes, "automatic", Lenient | RejectsEmpty)
+        .WithFallback("off")
+        .Protects();
+
+    /// <summary>The watchdog device.</summary>
+    public static readonly Setting<string> Device = Watchdog.Add("device", FilePath, "/dev/watchdog");
+
+    /// <summary>
+    /// How long before the lease expires the device resets the host. -1 means half of the time for which the DCS
+    /// guarantees the lease: normally <c>ttl / 2</c>, but <c>ttl / 4</c> on Consul while a member runs Patroni.
+    /// </summary>
+    public static readonly Setting<TimeSpan> SafetyMargin = Watchdog.Add("safety_margin", Seconds(-1, 86_400), 5);
+
+    /// <summary>With <c>testing</c>, <c>device</c> is a named pipe. Use it only in tests.</summary>
+    /// <value>a Linux device</value>
+    public static readonly Setting<string?> Driver = Watchdog.Optional("driver", Scalar);
+
+    internal static readonly SettingSection Guard = new("haagent") { VariablePrefix = "" };
+
+    /// <summary>
+    /// Runs the <see href="docs/safety/argument.md#how-the-primary-is-fenced">lease guard</see>. <b>With <c>off</c>,
+    /// the primary of a killed or frozen agent stays writable.</b>
+    /// </summary>
+    public static readonly Setting<bool> IsGuardEnabled = Guard.Add("guard", Flag.Named("on or off"), "on", AtStartup);
+}

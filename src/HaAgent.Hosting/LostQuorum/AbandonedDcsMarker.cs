@@ -1,0 +1,136 @@
+using System.Collections.Concurrent;
+using System.Net.Sockets;
+using System.Threading.Channels;
+using HaAgent.Dcs.Contracts;
+using HaAgent.Hosting.Extensibility;
+using HaAgent.Hosting.Options;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
+using HaAgent.Model.Values;
+using HaAgent.Platform.Network;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Hosting.LostQuorum;
+
+/// <summary>
+/// Copies <c>haagent/recovery</c> into the abandoned etcd as soon as that has a quorum again. Its agents then fence
+/// their servers. See docs/adr/0103-lost-quorum.md.
+/// </summary>
+internal sealed partial class AbandonedDcsMarker(FeatureContext agent) : BackgroundService
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>Allows for a login to a host that is still booting.</summary>
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(12);
+
+    private readonly ILogger _logger = agent.Log.CreateLogger("HaAgent.Recovery");
+    private readonly ConcurrentDictionary<string, bool> _reportedFailures = [];
+
+    /// <summary>The addresses whose etcd has the record, because it was marked or has joined the new cluster.</summary>
+    private readonly ConcurrentDictionary<Uri, ulong> _marked = [];
+    private volatile IDcsBackend _backend = agent.Options.Dcs;
+
+    private Instant Deadline => Instant.Now(agent.Clock) + RequestTimeout;
+
+    public void Apply(AgentOptions options) => _backend = options.Dcs;
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        var wakeUps = Channel.CreateBounded<bool>(1);
+        agent.Status.Published += status =>
+        {
+            if (status.LastCluster?.Recovery is not null)
+            {
+                wakeUps.Writer.TryWrite(true);
+            }
+        };
+
+        while (await wakeUps.Reader.ReadAsync(stoppingToken))
+        {
+            while (
+                agent.Status.Latest?.LastCluster
+                    is { HasRegainedAbandonedId: false, Recovery: { IsCopy: false } recovery }
+                && GetUnmarked(recovery) is [_, ..] addresses
+            )
+            {
+                var attempts = addresses.Select(address => MarkAsync(address, recovery, stoppingToken));
+                await Task.WhenAll([.. attempts, Task.Delay(Interval, agent.Clock, stoppingToken)]);
+            }
+        }
+    }
+
+    private List<Uri> GetUnmarked(QuorumRecovery recovery) =>
+        [
+            .. recovery
+                .Addresses.Select(QuorumRecovery.ParseAddress)
+                .OfType<Uri>()
+                .Where(address => _marked.GetValueOrDefault(address) != recovery.AbandonedDcs),
+        ];
+
+    private async Task MarkAsync(Uri address, QuorumRecovery recovery, CancellationToken token)
+    {
+        // The host may never return, so the usual case must be cheap.
+        if (
+            await TcpProbe.ConnectAsync(address.DnsSafeHost, address.Port, ConnectTimeout, token) != SocketError.Success
+        )
+        {
+            return;
+        }
+
+        await using var dcs = _backend.OpenServer(address.Host, address.Port, agent.Clock);
+        if (dcs is null)
+        {
+            return;
+        }
+
+        if (await dcs.ReadFreshAsync(Deadline, token) is not DcsReading.Available { Cluster: var cluster })
+        {
+            LogFailure(dcs);
+            return;
+        }
+
+        if (cluster.Recovery?.AbandonedDcs == recovery.AbandonedDcs && !cluster.HasRegainedAbandonedId)
+        {
+            _marked[address] = recovery.AbandonedDcs;
+            return;
+        }
+
+        if (cluster.Mark.ClusterId != recovery.AbandonedDcs)
+        {
+            return;
+        }
+
+        var value = RecoveryRecord.Write(recovery with { IsCopy = true });
+        if (await dcs.WriteAsync(DcsRecord.Recovery, value, expected: null, Deadline, token) != WriteOutcome.Written)
+        {
+            LogFailure(dcs);
+            return;
+        }
+
+        Marked(_logger, dcs.Address);
+    }
+
+    private void LogFailure(IOperatorDcs dcs)
+    {
+        if (_reportedFailures.TryAdd(dcs.Address, true))
+        {
+            NotMarked(_logger, dcs.Address, dcs.LastFailure);
+        }
+    }
+
+    [LoggerMessage(
+        EventId = 7930,
+        Level = LogLevel.Warning,
+        Message = "The old etcd has returned at {Address}. It is marked as abandoned, so its members stop PostgreSQL"
+    )]
+    private static partial void Marked(ILogger logger, string address);
+
+    [LoggerMessage(
+        EventId = 7931,
+        Level = LogLevel.Warning,
+        Message = "A lost host has returned at {Address}, but its etcd cannot be marked as abandoned yet: {Error}"
+    )]
+    private static partial void NotMarked(ILogger logger, string address, string error);
+}

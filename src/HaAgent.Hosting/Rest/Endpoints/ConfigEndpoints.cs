@@ -1,0 +1,177 @@
+using System.Text.Json.Nodes;
+using HaAgent.Dcs.Contracts;
+using HaAgent.Diagnostics.Events;
+using HaAgent.Hosting.Rest.AccessControl;
+using HaAgent.Hosting.Rest.Http;
+using HaAgent.Hosting.Rest.Parsing;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Settings.Dynamic;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Hosting.Rest.Endpoints;
+
+/// <summary>
+/// Reads, checks and changes the dynamic configuration. A change is written directly to the DCS, and the HA loop sees
+/// it through its watch.
+/// </summary>
+internal sealed class ConfigEndpoints(RestDependencies agent, StatusEndpoints status, ILogger logger) : IRestEndpoints
+{
+    private const string NoConfig = "The DCS has no valid dynamic configuration";
+    private const string Unconfirmed = "The DCS did not confirm the change. Check GET /config before you retry";
+
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        routes
+            .MapGet("/config", GetAsync)
+            .WithMetadata(AccessLevel.Public)
+            .DescribeJson("The dynamic configuration, with its secrets only after a login", 429, 502, 503);
+        var actions = routes.MapGroup("").WithMetadata(new EndpointInput("""{"ttl":30,"loop_wait":10}"""));
+        actions.MapPatch("/config", PatchAsync).DescribeJson("Change settings; null removes one", 409);
+        actions.MapPut("/config", PutAsync).DescribeJson("Replace the dynamic configuration", 502);
+        actions.MapPost("/check-config", Check).Describe("Validate a whole or partial configuration", 200, 422);
+        actions.MapPost("/check-hba", CheckHba).Describe("Find the logins that a pg_hba would lock out", 200, 422);
+    }
+
+    /// <summary>Any client may read the document, but only one that may change it sees its secrets.</summary>
+    private async Task<HttpReply> GetAsync(HttpRequest request)
+    {
+        var rules = AccessRules.For(request);
+        var refusal = rules.RequiresCredentials
+            ? await rules.AuthorizeAsync(request, status.GetRecentCluster(), isFailsafe: false)
+            : null;
+        if (refusal is { Code: not 401 } && request.Headers.Authorization.Count > 0)
+        {
+            RestLog.LoginRefused(logger, request.GetAddress(), refusal.Message);
+        }
+
+        if (refusal is { Code: 429 })
+        {
+            return refusal;
+        }
+
+        var access = rules.GetConfigAccess(request, isAuthorized: refusal is null);
+        if (await status.GetOrReadClusterAsync() is not { } cluster)
+        {
+            return status.DcsUnavailableResponse();
+        }
+
+        return ParseStored(cluster) is { } stored ? access.CreateResponse(stored) : HttpReply.Text(502, NoConfig);
+    }
+
+    /// <summary>Merges the patch into the stored document, and writes a change with compare-and-set.</summary>
+    private async Task<HttpReply> PatchAsync(HttpRequest request)
+    {
+        var (patch, access) = ParseRequest(request);
+        var (cluster, deadline) = await status.ReadForUpdateAsync(request);
+        if (cluster.Config is not { } config || ParseStored(cluster) is not { } merged)
+        {
+            return HttpReply.Text(503, NoConfig);
+        }
+
+        var stored = ParseStored(cluster);
+        var hadOnlyPause = merged.All(setting => setting.Key == "pause");
+        var isChanged = MergePatch.Apply(merged, patch);
+        if ((access.AuthorizeChange(stored, merged) ?? Validate(stored, merged)) is { } refusal)
+        {
+            return refusal;
+        }
+
+        if (merged.Count == 0 && !hadOnlyPause)
+        {
+            // The members would mistake an empty document for data loss in the DCS, and restore the old settings
+            // (unless pause was the only one). Keep the document non-empty with a setting that has no effect.
+            merged["pause"] = false;
+        }
+
+        var outcome = isChanged ? await WriteAsync(request, merged, config.Version, deadline) : WriteOutcome.Written;
+        return outcome switch
+        {
+            WriteOutcome.Written => access.CreateResponse(merged),
+            WriteOutcome.Conflict => HttpReply.Text(409, "The configuration was changed concurrently. Try again"),
+            _ => HttpReply.Text(503, Unconfirmed),
+        };
+    }
+
+    /// <summary>Replaces the stored document. Uses compare-and-set only if the access check depends on it.</summary>
+    private async Task<HttpReply> PutAsync(HttpRequest request)
+    {
+        var (proposed, access) = ParseRequest(request);
+        var (cluster, deadline) = await status.ReadForUpdateAsync(request);
+        var stored = ParseStored(cluster);
+        DcsVersion? version = access.DependsOnStored(proposed)
+            ? cluster.Config?.Version ?? cluster.ConfigVersion
+            : null;
+        if ((access.AuthorizeChange(stored, proposed) ?? Validate(stored, proposed)) is { } refusal)
+        {
+            return refusal;
+        }
+
+        var isStored =
+            JsonNode.DeepEquals(stored, proposed)
+            || await WriteAsync(request, proposed, version, deadline) == WriteOutcome.Written;
+        return isStored ? access.CreateResponse(proposed) : HttpReply.Text(502, Unconfirmed);
+    }
+
+    /// <remarks>An invalid configuration gets 422, which distinguishes it from a malformed request.</remarks>
+    private HttpReply Check(HttpRequest request)
+    {
+        var (document, access) = ParseRequest(request);
+        if (access.DescribeForbiddenSettings(stored: null, document) is { } reason)
+        {
+            return HttpReply.Text(422, reason);
+        }
+
+        if (agent.Catalog() is not { } catalog)
+        {
+            return HttpReply.Text(503, "This member has not read the parameter catalog of its server yet");
+        }
+
+        var invalid = CheckedConfig.Validate(document, catalog: catalog).Invalid;
+        return CreateRejection(422, invalid) ?? HttpReply.Text(200, "The configuration is valid");
+    }
+
+    private HttpReply CheckHba(HttpRequest request)
+    {
+        var document = CheckedConfig.Validate(ParseRequest(request).Body).Document;
+        var lockouts = string.Join("; ", agent.FindLockouts(document));
+        return lockouts.Length == 0 ? HttpReply.Text(200, "No lockout was found") : HttpReply.Text(422, lockouts);
+    }
+
+    /// <summary>
+    /// Validates the settings that a request changes. Invalid values that are already stored are tolerated, so that a
+    /// cluster can always be paused, and a tool can send its whole configuration again.
+    /// </summary>
+    private HttpReply? Validate(JsonObject? stored, JsonObject document)
+    {
+        var dcs = (agent.Dcs as IAgentDcs)?.Name ?? "";
+        if (FailoverSchema.FindTakeoverRefusal(stored ?? [], document, dcs) is { } refusal)
+        {
+            return HttpReply.Text(400, refusal);
+        }
+
+        var changes = DynamicDocument.CreatePatch(stored ?? [], document);
+        var invalid = CheckedConfig.Validate(document, catalog: agent.Catalog()).Invalid;
+        return CreateRejection(400, [.. invalid.Where(setting => setting.IsTouchedBy(changes))]);
+    }
+
+    private Task<WriteOutcome> WriteAsync(HttpRequest request, JsonObject config, DcsVersion? version, Instant deadline)
+    {
+        agent.NoteRequest(RequestSubjects.ForConfig(config), request.GetOrigin());
+        var json = JsonText.Compact(config);
+        return agent.Dcs.WriteAsync(DcsRecord.Config, json, version, deadline, request.GetStoppingToken());
+    }
+
+    private static (JsonObject Body, ConfigAccess Access) ParseRequest(HttpRequest request)
+    {
+        var body = DynamicDocument.Parse(RequestBody.Parse(request)) ?? [];
+        return (body, AccessRules.For(request).GetConfigAccess(request, isAuthorized: true));
+    }
+
+    private static JsonObject? ParseStored(ClusterState cluster) =>
+        cluster.Config is { } config ? DynamicDocument.Parse(config.Json) : null;
+
+    private static HttpReply? CreateRejection(int code, IReadOnlyList<InvalidSetting> invalid) =>
+        invalid.Count == 0 ? null : HttpReply.Text(code, string.Join('\n', invalid.Select(setting => setting.Message)));
+}

@@ -1,0 +1,75 @@
+using System.Collections.Concurrent;
+using System.Runtime.InteropServices;
+using HaAgent.Configuration.Options;
+using HaAgent.Configuration.Tls;
+using HaAgent.Model.Settings;
+using HaAgent.Platform.Http;
+
+namespace HaAgent.Hosting.Rest.PeerClient;
+
+/// <summary>The agent's client, with the credentials of the <c>ctl</c> section. It never retries a request.</summary>
+internal sealed class AgentMemberClient : MemberClient
+{
+    private static readonly TimeSpan DefaultConnectTimeout = TimeSpan.FromSeconds(2);
+    private static readonly string UserAgent =
+        $"HaAgent/{ProductVersion.Current} .NET/{Environment.Version} {RuntimeInformation.RuntimeIdentifier}";
+
+    private readonly ILogger _logger;
+    private readonly ConcurrentDictionary<string, bool> _reportedPlainHttpAddresses = new();
+    private volatile CtlOptions _settings;
+    private bool _verifiesServers;
+
+    public AgentMemberClient(CtlOptions settings, TimeProvider clock, ILogger logger, TimeSpan? connectTimeout = null)
+        : base(clock, connectTimeout ?? DefaultConnectTimeout, UserAgent, maxResponseBytes: 1 << 20)
+    {
+        (_settings, _logger) = (settings, logger);
+        UseTls(MemberTls.CreateFallback(settings));
+        ApplyOptions(settings);
+    }
+
+    /// <summary>
+    /// Applies new credentials and rereads the certificate files. If a file is unusable, the previous certificates stay
+    /// in use.
+    /// </summary>
+    public void ApplyOptions(CtlOptions settings)
+    {
+        var verifies = MemberTls.DoesAgentVerify(settings);
+        try
+        {
+            if (verifies || _verifiesServers)
+            {
+                UseTls(MemberTls.CreateForAgent(settings));
+            }
+        }
+        catch (ConfigurationException e)
+        {
+            PeersLog.CertificateReloadFailed(_logger, e.Message);
+            if (!_verifiesServers)
+            {
+                UseTls(MemberTls.CreateFallback(settings));
+            }
+        }
+
+        // The password changes last, so that a new one is never sent under the previous certificates.
+        (_verifiesServers, _settings) = (verifies, settings);
+        _reportedPlainHttpAddresses.Clear();
+    }
+
+    protected override string? GetAuthorization(HttpMethod method, Uri url) =>
+        CtlOptions.NeedsCredentials(method) ? GetCredentials(url, _settings)?.ToHeader() : null;
+
+    private BasicCredentials? GetCredentials(Uri url, CtlOptions settings)
+    {
+        if (settings.Authentication is null || settings.MaySendCredentialsTo(url))
+        {
+            return settings.Authentication;
+        }
+
+        if (_reportedPlainHttpAddresses.TryAdd(url.Authority, true))
+        {
+            PeersLog.PasswordWithheld(_logger, url.Authority);
+        }
+
+        return null;
+    }
+}

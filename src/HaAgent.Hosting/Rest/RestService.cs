@@ -1,0 +1,141 @@
+using HaAgent.Configuration.Options;
+using HaAgent.Hosting.Logging;
+using HaAgent.Hosting.Rest.Endpoints;
+using HaAgent.Model.Settings;
+
+namespace HaAgent.Hosting.Rest;
+
+/// <summary>
+/// Manages the lifetime of the REST API. If PostgreSQL is already running, the HA loop does not wait for the API to
+/// start, so a reload can change the API's settings before the API has started.
+/// </summary>
+/// <param name="publishApiUrl">
+/// Called with this node's API URL, to publish to the other members, whenever that URL may have changed.
+/// </param>
+internal sealed class RestService(RestDependencies dependencies, RestApiOptions options, Action<string> publishApiUrl)
+    : IAsyncDisposable
+{
+    private static readonly TimeSpan ListenRetryInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan FirstMoveBackoff = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxMoveBackoff = TimeSpan.FromMinutes(1);
+
+    private readonly ILogger _logger = dependencies.LoggerFactory.CreateLogger("HaAgent.Rest");
+    private readonly SemaphoreSlim _mutex = new(1, 1);
+    private readonly CancellationTokenSource _disposing = new();
+    private readonly TaskCompletionSource<RestApi> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private RestApiOptions _options = options;
+    private Task? _moveTask;
+    private volatile RestApi? _api;
+
+    public bool IsListening => _api is not null;
+
+    /// <summary>Completes when the API is listening.</summary>
+    public Task<RestApi> Started => _started.Task;
+
+    /// <summary>Starts the API unless it is already listening.</summary>
+    /// <exception cref="ConfigurationException">The API cannot listen, or a certificate file is unusable.</exception>
+    public async Task StartAsync(CancellationToken cancellationToken)
+    {
+        await _mutex.WaitAsync(cancellationToken);
+        try
+        {
+            _api ??= await RestApi.StartAsync(dependencies, _options, cancellationToken);
+            publishApiUrl(_api.ApiUrl);
+            _started.TrySetResult(_api);
+        }
+        finally
+        {
+            _mutex.Release();
+        }
+    }
+
+    /// <summary>
+    /// Retries until the API is listening. Used when PostgreSQL is already running, because the agent must then keep
+    /// running even if it cannot listen.
+    /// </summary>
+    public async Task StartWithRetryAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            try
+            {
+                await StartAsync(cancellationToken);
+                return;
+            }
+            catch (ConfigurationException e)
+            {
+                HostLog.RestNotStarted(_logger, e.Message);
+            }
+
+            await Task.Delay(ListenRetryInterval, dependencies.Clock, cancellationToken);
+        }
+    }
+
+    /// <summary>
+    /// Applies reloaded settings. If the API is not listening yet, it will use these settings when it starts.
+    /// </summary>
+    public async Task ApplyAsync(RestApiOptions options, CancellationToken cancellationToken)
+    {
+        await _mutex.WaitAsync(cancellationToken);
+        try
+        {
+            foreach (var notice in options.Notices.Except(_options.Notices))
+            {
+                HostLog.Notice(_logger, notice);
+            }
+
+            _options = options;
+            if (_api is { } api)
+            {
+                await api.ApplyAsync(options, cancellationToken);
+                publishApiUrl(api.ApiUrl);
+                if (api.HasPendingMove)
+                {
+                    _moveTask ??= RetryMoveAsync(api, _disposing.Token);
+                }
+            }
+        }
+        finally
+        {
+            _mutex.Release();
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _disposing.CancelAsync();
+        await (_moveTask ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _mutex.WaitAsync();
+        if (_api is { } api)
+        {
+            await api.DisposeAsync();
+        }
+
+        _mutex.Dispose();
+        _disposing.Dispose();
+    }
+
+    /// <summary>Retries until the API listens on the configured address, which a later reload may change.</summary>
+    private async Task RetryMoveAsync(RestApi api, CancellationToken cancellationToken)
+    {
+        for (var backoff = FirstMoveBackoff; ; backoff = backoff * 2 < MaxMoveBackoff ? backoff * 2 : MaxMoveBackoff)
+        {
+            await Task.Delay(backoff, dependencies.Clock, cancellationToken);
+            await _mutex.WaitAsync(cancellationToken);
+            try
+            {
+                await api.TryMoveAsync(cancellationToken);
+                if (!api.HasPendingMove)
+                {
+                    _moveTask = null;
+                    publishApiUrl(api.ApiUrl);
+                    return;
+                }
+            }
+            finally
+            {
+                _mutex.Release();
+            }
+        }
+    }
+}

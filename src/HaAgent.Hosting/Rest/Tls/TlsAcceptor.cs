@@ -1,0 +1,144 @@
+using System.Net;
+using System.Security.Authentication;
+using HaAgent.Configuration.Options;
+using HaAgent.Hosting.Logging;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+
+namespace HaAgent.Hosting.Rest.Tls;
+
+/// <summary>
+/// Holds the current TLS settings of the REST API, and performs the server handshakes. The settings can change while
+/// the API is listening.
+/// </summary>
+internal sealed class TlsAcceptor(TimeProvider clock, ILogger logger)
+{
+    // A load balancer that sends plain HTTP health checks would otherwise cause a warning every second.
+    private readonly ThrottledLogger _handshakeWarnings = new(logger, clock) { IsOncePerMinute = true };
+    private readonly ThrottledLogger _certificateWarnings = new(logger, clock) { IsOncePerMinute = true };
+    private volatile TlsServerContext? _current;
+
+    /// <summary>The TLS settings for new connections; null for plain HTTP.</summary>
+    public TlsServerContext? Current => _current;
+
+    /// <summary>
+    /// Whether state-changing requests require a client certificate and a client has not presented a trusted one.
+    /// </summary>
+    /// <param name="openedWith">The value of <see cref="Current"/> when the client connected.</param>
+    /// <remarks>Uses the current TLS settings, even if the connection was opened before a reload.</remarks>
+    public bool LacksCertificate(TlsServerContext? openedWith, TlsConnection? connection) =>
+        _current is { VerifiesClients: true } current
+        && !(
+            connection is { RemoteCertificate: not null }
+            && openedWith is { VerifiesClients: true }
+            && openedWith.HasSameAuthorities(current)
+        );
+
+    /// <summary>Rereads the certificate files, and applies them if anything has changed.</summary>
+    /// <param name="settings">Null turns TLS off.</param>
+    /// <exception cref="ConfigurationException">
+    /// A file is unusable, or an expired certificate would replace a valid one. The previous settings stay in effect.
+    /// </exception>
+    public void ApplyOptions(RestTlsOptions? settings)
+    {
+        var loaded = settings is null ? null : TlsServerContext.Load(settings);
+        if (loaded is not null && _current is { } current && current.IsSameAs(loaded))
+        {
+            return;
+        }
+
+        var now = clock.GetUtcNow();
+        if (loaded is not null)
+        {
+            if (loaded.NotAfter <= now && _current is { } old && old.NotAfter > now)
+            {
+                throw new ConfigurationException(
+                    "restapi.certfile",
+                    settings!.CertificateFile,
+                    $"this certificate expired on {loaded.NotAfter:yyyy-MM-dd}. Install a valid one and reload."
+                );
+            }
+
+            TlsLog.CertificateLoaded(logger, loaded.SerialNumber, loaded.NotAfter);
+            if (settings!.Ciphers is { } ciphers && loaded.Ciphers is null)
+            {
+                TlsLog.CiphersNotSupported(logger, ciphers);
+            }
+        }
+
+        _current = loaded;
+    }
+
+    /// <summary>Performs the handshake with a client.</summary>
+    /// <returns>Null if the client disconnected or the handshake failed. The failure is logged.</returns>
+    public async ValueTask<TlsConnection?> AcceptAsync(
+        TlsServerContext context,
+        Stream transport,
+        IPAddress? client,
+        CancellationToken cancellationToken
+    )
+    {
+        var connection = new TlsConnection(transport);
+        try
+        {
+            await connection.AuthenticateAsServerAsync(context.HandshakeOptions, cancellationToken);
+            return connection;
+        }
+        catch (AuthenticationException) when (connection.RejectionReason is { } reason)
+        {
+            // This warning has its own rate limit, so that warnings about plain HTTP health checks do not suppress the
+            // warning about a member's rejected certificate.
+            TlsLog.HandshakeFailed(_certificateWarnings, client, reason);
+        }
+        catch (AuthenticationException e)
+        {
+            TlsLog.HandshakeFailed(_handshakeWarnings, client, TlsErrorText.Describe(e));
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            TlsLog.ClientDisconnected(logger, client, e.Message); // Typically a TCP-only health check, or a timeout.
+        }
+
+        await connection.DisposeAsync();
+        return null;
+    }
+}
+
+/// <summary>Log messages about TLS on the REST API.</summary>
+internal static partial class TlsLog
+{
+    [LoggerMessage(
+        EventId = 5200,
+        Level = LogLevel.Information,
+        Message = "The REST API uses TLS with the certificate with serial number {Serial}, valid until {NotAfter:u}"
+    )]
+    public static partial void CertificateLoaded(ILogger logger, string serial, DateTimeOffset notAfter);
+
+    [LoggerMessage(
+        EventId = 5201,
+        Level = LogLevel.Error,
+        Message = "The REST API keeps its previous TLS settings and certificate. If the TLS settings were changed, it also keeps its previous password and allowlist: {Problem}"
+    )]
+    public static partial void ReloadFailed(ILogger logger, string problem);
+
+    [LoggerMessage(
+        EventId = 5203,
+        Level = LogLevel.Warning,
+        Message = "restapi.ciphers = '{Ciphers}': only names of single ciphers are supported, such as ECDHE-RSA-AES256-GCM-SHA384; using the default ciphers"
+    )]
+    public static partial void CiphersNotSupported(ILogger logger, string ciphers);
+
+    [LoggerMessage(
+        EventId = 5204,
+        Level = LogLevel.Warning,
+        Message = "TLS handshake with {Client} failed: {Detail} (logged at most once a minute)"
+    )]
+    public static partial void HandshakeFailed(ILogger logger, IPAddress? client, string detail);
+
+    [LoggerMessage(
+        EventId = 5205,
+        Level = LogLevel.Debug,
+        Message = "{Client} disconnected during the TLS handshake: {Detail}"
+    )]
+    public static partial void ClientDisconnected(ILogger logger, IPAddress? client, string detail);
+}

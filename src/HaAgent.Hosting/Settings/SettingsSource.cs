@@ -1,0 +1,493 @@
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Local;
+using HaAgent.Hosting.Logging;
+using HaAgent.Hosting.Options;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Settings.Dynamic;
+using HaAgent.Postgres.Configuration.Settings;
+using HaAgent.Postgres.Server.Persistence;
+using HaAgent.Runtime.Ports;
+
+namespace HaAgent.Hosting.Settings;
+
+/// <summary>
+/// Provides the effective settings. The local configuration overrides the dynamic configuration in the DCS, which
+/// overrides the defaults.
+/// </summary>
+/// <remarks>
+/// An invalid dynamic setting keeps its last good value. A cache file in the data directory preserves these values
+/// across restarts.
+/// <para>
+/// The HA loop calls this class on the event loop thread, where disk access is not allowed, so files are read and
+/// written on the thread pool.
+/// </para>
+/// </remarks>
+internal sealed class SettingsSource : ISettingsSource
+{
+    private readonly Lock _lock = new();
+    private readonly ILogger _logger;
+    private readonly DcsCommandFilter _commandFilter;
+    private readonly LocalConfiguration _startupConfiguration;
+    private AgentOptions _options;
+    private CheckedConfig _dynamic;
+
+    /// <summary>
+    /// The DCS document from which <see cref="_dynamic"/> was derived; null until a document has been read.
+    /// </summary>
+    private JsonObject? _dcsDocument;
+    private IParameterCatalog? _catalog;
+
+    /// <summary>
+    /// Whether the last good values are known. While they are not, <see cref="_dynamic"/> can contain fallback values
+    /// in place of invalid settings.
+    /// </summary>
+    private bool _hasLastGood;
+    private List<(string Problem, string Consequence)> _invalidLogged = [];
+    private long _changeCount;
+    private long _reloadCount;
+    private bool _isSaved = true;
+
+    /// <summary>Whether archiving is suspended although the last document from the DCS does not say so.</summary>
+    private bool _isSuspensionUnpublished;
+    private Task _backgroundTask = Task.CompletedTask;
+    private readonly AdvicePlatform _platform;
+    private volatile HaSettings _current;
+    private string? _noticesLogged;
+    private string? _apiUrl;
+    private HaProxyUsage _haProxy;
+
+    /// <exception cref="ConfigurationException">
+    /// The cached or bootstrap dynamic configuration is invalid, and there is no previous one to fall back on.
+    /// </exception>
+    public SettingsSource(AgentOptions options, ILogger logger)
+    {
+        _platform = PlatformDetector.Detect(options.Local.Root, Environment.GetEnvironmentVariable);
+        _options = options;
+        _startupConfiguration = options.Local;
+        _logger = logger;
+        _commandFilter = new DcsCommandFilter(logger);
+        // The cached configuration of the former cluster would turn a new standby cluster into a second primary.
+        var isNewStandbyCluster =
+            options.Bootstrap.Dcs["standby_cluster"] is JsonObject { Count: > 0 }
+            && NodeRecordFile.BelongsToOtherCluster(options.Postgres, options.ClusterPrefix);
+        var cached = isNewStandbyCluster ? null : ReadCache();
+        if (cached is null && options.Bootstrap.Errors is [var error, ..])
+        {
+            throw error;
+        }
+
+        // Errors in bootstrap.dcs reach this point only if a cache file exists. The cluster is then already
+        // bootstrapped, so they are only logged.
+        foreach (var notice in options.Bootstrap.Errors.Select(e => e.Message).Concat(options.Bootstrap.Warnings))
+        {
+            HostLog.Notice(logger, notice);
+        }
+
+        _dynamic = cached ?? new CheckedConfig(options.Bootstrap.Dcs, []);
+        _hasLastGood = cached is not null && !cached.Critical.Any();
+        _current = ReadSettings(_dynamic.Document, options.Local) switch
+        {
+            HaSettingsResult.Accepted accepted => LogAndAnnotate(accepted),
+            HaSettingsResult.Rejected rejected => throw new ConfigurationException(rejected.Problem),
+            _ => throw new System.Diagnostics.UnreachableException(),
+        };
+    }
+
+    /// <summary>Set once during startup, before the settings can change.</summary>
+    public ISettingsListener? Listener { get; set; }
+
+    /// <summary>
+    /// Returns the parameter catalog of the local server, or null if it is unknown. Set once during startup.
+    /// </summary>
+    public Func<IParameterCatalog?> Catalog { get; set; } = static () => null;
+
+    /// <summary>
+    /// Raised on any thread when <see cref="Current"/> was replaced outside of <see cref="Accept"/>, for example by a
+    /// reload of the local files.
+    /// </summary>
+    public event Action? Changed;
+
+    public HaSettings Current => _current;
+
+    /// <summary>Why the last reload of the local configuration was rejected; null if it was not.</summary>
+    public string? ReloadError { get; private set; }
+
+    public string DynamicJson
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return JsonText.Compact(_dynamic.Document);
+            }
+        }
+    }
+
+    /// <summary>A copy of the effective dynamic configuration.</summary>
+    public JsonObject Dynamic
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return GetFilteredDynamic();
+            }
+        }
+    }
+
+    public void Accept(ConfigDocument document)
+    {
+        var stored = DynamicDocument.Parse(document.Json);
+        lock (_lock)
+        {
+            if (stored is not null && !document.HasLostSettings(_current))
+            {
+                // Replacing the document, for example with that of the source cluster, must not end a suspension.
+                _isSuspensionUnpublished =
+                    _current.IsArchivingSuspended
+                    && (stored["haagent"] as JsonObject)?[ArchiveSchema.IsSuspended.Key] is null;
+                Apply(_isSuspensionUnpublished ? WithSuspension(stored) : stored, _dynamic.Document);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Sets <c>haagent.suspend_archiving</c>, which this member writes to the DCS once it leads. Performs blocking I/O.
+    /// </summary>
+    public void SuspendArchiving()
+    {
+        lock (_lock)
+        {
+            _isSuspensionUnpublished = true;
+            Apply(WithSuspension(_dynamic.Document), _dynamic.Document);
+        }
+
+        // The backup contains the cache file of its source, which a restarted agent would use.
+        RecheckAndSave(isCatalogNew: false);
+        Changed?.Invoke();
+    }
+
+    private static JsonObject WithSuspension(JsonObject document)
+    {
+        var result = document.DeepClone().AsObject();
+        MergePatch.Apply(result, new() { ["haagent"] = new JsonObject { [ArchiveSchema.IsSuspended.Key] = true } });
+        return result;
+    }
+
+    /// <summary>Sets the URL at which the other members reach this member's REST API.</summary>
+    public void SetApiUrl(string apiUrl)
+    {
+        lock (_lock)
+        {
+            _apiUrl = apiUrl;
+            _current = _current with { ApiUrl = apiUrl };
+        }
+
+        Changed?.Invoke();
+    }
+
+    public void SetHaProxyUsage(HaProxyUsage usage)
+    {
+        lock (_lock)
+        {
+            _haProxy = usage;
+            _current = _current with { HaProxy = usage };
+        }
+
+        Changed?.Invoke();
+    }
+
+    /// <summary>
+    /// Saves the dynamic configuration to the cache file in the background, if the configuration or the parameter
+    /// catalog has changed. Call only when the data directory exists.
+    /// </summary>
+    public void SaveIfChanged()
+    {
+        lock (_lock)
+        {
+            var catalog = Catalog();
+            if (!_isSaved || (_dcsDocument is not null && catalog != _catalog))
+            {
+                var isCatalogNew = catalog != _catalog;
+                (_isSaved, _catalog) = (true, catalog);
+                _backgroundTask = RunAfterAsync(_backgroundTask, () =>
+                {
+                    RecheckAndSave(isCatalogNew);
+                    return Task.CompletedTask;
+                });
+            }
+        }
+    }
+
+    public void ReloadLocal()
+    {
+        lock (_lock)
+        {
+            _backgroundTask = RunAfterAsync(_backgroundTask, ReloadAsync);
+        }
+    }
+
+    /// <summary>Applies changed certificate, password and token files in the background.</summary>
+    public void ReloadCredentials()
+    {
+        lock (_lock)
+        {
+            _backgroundTask = RunAfterAsync(_backgroundTask, ReloadCredentialsAsync);
+        }
+    }
+
+    private async Task ReloadCredentialsAsync()
+    {
+        var options = _options.WithCurrentCredentials();
+        lock (_lock)
+        {
+            // Applying the configuration writes a standby's password file, and reloads the server's own TLS files.
+            Listener?.ConfigurePostgres(options.Postgres, GetFilteredDynamic());
+            _current = _current with { ConfigGeneration = ++_changeCount };
+            _options = options;
+        }
+
+        Changed?.Invoke();
+        await (Listener?.ApplyCredentialsAsync(options) ?? Task.CompletedTask);
+    }
+
+    /// <summary>
+    /// Runs <paramref name="work"/> on the thread pool after <paramref name="previous"/>. Exceptions are logged instead
+    /// of thrown, because the last task of the chain is never awaited.
+    /// </summary>
+    private async Task RunAfterAsync(Task previous, Func<Task> work)
+    {
+        await previous.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        try
+        {
+            await work();
+        }
+        catch (ConfigurationException e)
+        {
+            HostLog.ReloadRejected(_logger, e.Message);
+        }
+        catch (OperationCanceledException)
+        {
+            // The agent is shutting down, so the change is no longer needed.
+        }
+        catch (Exception e)
+        {
+            // The exception is logged. A bug here is no reason to fence a primary.
+            HostLog.SettingsTaskFailed(_logger, e);
+        }
+    }
+
+    private async Task ReloadAsync()
+    {
+        Listener?.OnReloadStarted();
+        ReloadError = null;
+        try
+        {
+            var reloaded = _options.Local.Reload();
+            if (reloaded is null)
+            {
+                HostLog.NothingReloaded(_logger);
+            }
+
+            // All sections are read before any is applied, so an error in one section changes nothing. Continue even if
+            // the local configuration is unchanged: the PostgreSQL configuration files must be rewritten, because they
+            // may have been edited by hand.
+            var options = reloaded is null
+                ? _options.WithCurrentCredentials()
+                : _options.WithReloadedSections(reloaded);
+            lock (_lock)
+            {
+                if (!TryReplaceSettings(_dynamic, options.Local, isReload: true))
+                {
+                    return;
+                }
+
+                _options = options;
+                Listener?.ConfigurePostgres(options.Postgres, GetFilteredDynamic());
+            }
+
+            Changed?.Invoke();
+            await (Listener?.ApplyReloadedOptionsAsync(options) ?? Task.CompletedTask);
+            foreach (
+                var setting in options.Local.Schema.FindStartupOnlyChanges(
+                    _startupConfiguration.Root,
+                    options.Local.Root
+                )
+            )
+            {
+                HostLog.ChangeNeedsRestart(_logger, setting);
+            }
+
+            if (reloaded is not null)
+            {
+                foreach (var warning in reloaded.Warnings)
+                {
+                    HostLog.Notice(_logger, warning);
+                }
+
+                HostLog.Reloaded(_logger);
+            }
+        }
+        catch (ConfigurationException e)
+        {
+            ReloadError = e.Message;
+            HostLog.ReloadRejected(_logger, e.Message);
+        }
+        finally
+        {
+            Listener?.OnReloadFinished();
+        }
+    }
+
+    /// <summary>
+    /// Returns the dynamic configuration without the command settings that this node must ignore. The cache file keeps
+    /// the unfiltered version.
+    /// </summary>
+    private JsonObject GetFilteredDynamic() => _commandFilter.Apply(_dynamic.Document, _options.Local);
+
+    /// <returns>False if the new settings were rejected.</returns>
+    private bool TryReplaceSettings(CheckedConfig dynamic, LocalConfiguration local, bool isReload = false)
+    {
+        switch (ReadSettings(dynamic.Document, local))
+        {
+            case HaSettingsResult.Accepted accepted:
+                if (isReload || !JsonNode.DeepEquals(dynamic.Document, _dynamic.Document))
+                {
+                    _changeCount++;
+                    _reloadCount += isReload ? 1 : 0;
+                }
+
+                _dynamic = dynamic;
+                _current = LogAndAnnotate(accepted);
+                return true;
+            case HaSettingsResult.Rejected rejected:
+                HostLog.DynamicConfigurationRejected(_logger, rejected.Problem);
+                return false;
+            default:
+                throw new System.Diagnostics.UnreachableException();
+        }
+    }
+
+    private HaSettingsResult ReadSettings(JsonObject dynamic, LocalConfiguration local) =>
+        HaSettingsReader.Read(_commandFilter.Apply(dynamic, local), local.ToLocalSettings());
+
+    /// <summary>
+    /// Logs notices and invalid settings. Returns the accepted settings, completed with the validation
+    /// results, the change counters and the API URL.
+    /// </summary>
+    private HaSettings LogAndAnnotate(HaSettingsResult.Accepted accepted)
+    {
+        var notices = string.Join('\n', accepted.Notices.Concat(_dynamic.Warnings));
+        if (notices != _noticesLogged)
+        {
+            _noticesLogged = notices;
+            foreach (var notice in accepted.Notices.Concat(_dynamic.Warnings))
+            {
+                HostLog.Notice(_logger, notice);
+            }
+        }
+
+        LogInvalidSettings();
+        var settings = _dynamic.ApplyTo(accepted.Settings, _hasLastGood);
+        return settings with
+        {
+            ConfigGeneration = _changeCount,
+            ReloadCount = _reloadCount,
+            HasUnpublishedSetting = _isSuspensionUnpublished,
+            ApiUrl = _apiUrl,
+            HaProxy = _haProxy,
+            Platform = _platform,
+        };
+    }
+
+    private void LogInvalidSettings()
+    {
+        var lines = _dynamic.Invalid.Select(setting => (setting.Message, DescribeConsequence(setting))).ToList();
+        foreach (var (problem, consequence) in lines.Except(_invalidLogged))
+        {
+            HostLog.InvalidSetting(_logger, problem, consequence);
+        }
+
+        _invalidLogged = lines;
+    }
+
+    private string DescribeConsequence(InvalidSetting setting) =>
+        setting switch
+        {
+            { IsRaisedToMinimum: true } => "It is raised to the minimum.",
+            _ when _hasLastGood => "The last good value stays in force.",
+            _ => "This member knows no last good value.",
+        };
+
+    private CheckedConfig? ReadCache() =>
+        DynamicConfigurationCache.Read(_options.Postgres.DataDirectory) is { } cached
+            ? CheckedConfig.Validate(cached, _options.Bootstrap.Dcs)
+            : null;
+
+    /// <summary>
+    /// Applies a document from the DCS, replacing its invalid values with those from <paramref name="lastGood"/>.
+    /// </summary>
+    private void Apply(JsonObject stored, JsonObject lastGood)
+    {
+        _catalog = Catalog();
+        if (TryReplaceSettings(CheckedConfig.Validate(stored, lastGood, _catalog), _options.Local))
+        {
+            _dcsDocument = stored;
+            _hasLastGood |= _dynamic.Invalid.IsEmpty;
+            Listener?.ConfigurePostgres(_options.Postgres, GetFilteredDynamic());
+            _isSaved = false;
+        }
+    }
+
+    /// <summary>
+    /// Validates the DCS document again if the parameter catalog is new, or if the cache file supplies last good values
+    /// that were unknown. Then saves the result, unless it contains fallback values for critical settings.
+    /// </summary>
+    private void RecheckAndSave(bool isCatalogNew)
+    {
+        // A base backup includes the cache file of the member that it was taken from. That file has the last good
+        // values, which a new member lacks.
+        var inherited = ReadCache();
+        JsonObject? toSave;
+        bool hasChanged;
+        lock (_lock)
+        {
+            var previous = _current;
+            if (_dcsDocument is not null && !_hasLastGood && inherited is not null && !inherited.Critical.Any())
+            {
+                _hasLastGood = true;
+                Apply(_dcsDocument, inherited.Document);
+            }
+            else if (_dcsDocument is not null && isCatalogNew)
+            {
+                Apply(_dcsDocument, _dynamic.Document);
+            }
+
+            // Do not save fallback values. After a restart they would be mistaken for the last good values.
+            toSave = _hasLastGood || !_dynamic.Critical.Any() ? _dynamic.Document.DeepClone().AsObject() : null;
+            _isSaved = true;
+            hasChanged = !ReferenceEquals(previous, _current);
+        }
+
+        if (hasChanged)
+        {
+            Changed?.Invoke();
+        }
+
+        if (toSave is not null)
+        {
+            Save(toSave);
+        }
+    }
+
+    private void Save(JsonObject dynamic)
+    {
+        if (DynamicConfigurationCache.Write(_options.Postgres.DataDirectory, dynamic) is { } problem)
+        {
+            HostLog.Notice(_logger, problem);
+        }
+    }
+}

@@ -1,0 +1,130 @@
+using HaAgent.Dcs.Contracts;
+using HaAgent.Hosting.Logging;
+using HaAgent.Hosting.Rest;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Hosting.Startup;
+
+/// <summary>
+/// Decides whether this node may join its cluster: no other agent may use the same member name, and the check of the
+/// DCS backend must pass. If PostgreSQL is not running, the check also waits until the DCS is reachable.
+/// </summary>
+/// <param name="rest">The REST API. It is started early if the check for a duplicate name needs it.</param>
+internal sealed class ClusterJoinCheck(
+    IAgentDcs dcs,
+    JoinCheckRunner backendCheck,
+    IServerProbe postgres,
+    DuplicateNameCheck nameCheck,
+    RestService rest,
+    StartupContext context
+)
+{
+    private static readonly TimeSpan DcsTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ServerPollInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>Waits until the node may join or is refused.</summary>
+    /// <returns>False if another agent uses this member's name. A running server is left running.</returns>
+    /// <exception cref="ConfigurationException">
+    /// The DCS rejects this agent's credentials, or the check of the DCS backend refuses the node.
+    /// </exception>
+    /// <exception cref="OperationCanceledException"><paramref name="cancellationToken"/> was canceled.</exception>
+    public async Task<bool> CanJoinAsync(CancellationToken cancellationToken)
+    {
+        // A server that is already running may be a primary whose lease is about to expire, so the HA loop must
+        // start at once, even if the DCS is unreachable. Only a node without a running server can wait.
+        if (postgres.Latest.IsRunning && !await CanJoinWhileServerRunsAsync(cancellationToken))
+        {
+            return false;
+        }
+
+        // The server may have stopped during the check above.
+        return postgres.Latest.IsRunning || await CanJoinWithoutServerAsync(cancellationToken);
+    }
+
+    private async Task<bool> CanJoinWhileServerRunsAsync(CancellationToken cancellationToken)
+    {
+        // Both checks run concurrently, because each may take a second.
+        var isTaken = nameCheck.IsTakenWhileServerRunsAsync(cancellationToken);
+        await backendCheck.WaitWhileServerRunsAsync(cancellationToken);
+        return !await isTaken;
+    }
+
+    private async Task<bool> CanJoinWithoutServerAsync(CancellationToken cancellationToken)
+    {
+        var cluster = await WaitForDcsAsync(cancellationToken);
+        while (cluster is not null && !await backendCheck.PassOrWaitAsync(cluster, cancellationToken))
+        {
+            cluster = await WaitForDcsAsync(cancellationToken);
+        }
+
+        return cluster is null
+            ? await CanJoinWhileServerRunsAsync(cancellationToken)
+            : !await IsNameTakenAsync(cancellationToken);
+    }
+
+    /// <summary>Waits for the check for a duplicate name.</summary>
+    /// <returns>
+    /// True if another agent uses this member's name. False if none does, or if PostgreSQL starts before the check
+    /// completes. The running server then needs the HA loop at once, and the result of the check is handled later.
+    /// </returns>
+    private async Task<bool> IsNameTakenAsync(CancellationToken cancellationToken)
+    {
+        var isTaken = nameCheck.IsTakenAsync(cancellationToken);
+        if (await Task.WhenAny(isTaken, nameCheck.LeaseMonitoringStarted) != isTaken)
+        {
+            // The first probe was inconclusive. Behind NAT or a proxy, only a response from this process proves that
+            // the published address is its own, so start the REST API to answer the next probe.
+            await rest.StartAsync(cancellationToken);
+        }
+
+        while (!isTaken.IsCompleted)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            if (postgres.Latest.IsRunning)
+            {
+                return false;
+            }
+
+            postgres.RequestProbe();
+            context.Service.ReportProgress("checking whether another agent has this member's name", DcsTimeout);
+            await Task.WhenAny(isTaken, Task.Delay(ServerPollInterval, context.Clock, cancellationToken));
+        }
+
+        return await isTaken;
+    }
+
+    /// <summary>
+    /// Waits indefinitely for the DCS, because only the DCS shows which node is the leader. Stops waiting if PostgreSQL
+    /// is started in the meantime, for example by hand, because a running server needs the HA loop.
+    /// </summary>
+    /// <returns>The cluster state; null if PostgreSQL is now running.</returns>
+    private async Task<ClusterState?> WaitForDcsAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            postgres.RequestProbe();
+            var reading = await dcs.ReadAsync(Instant.Now(context.Clock) + DcsTimeout, cancellationToken);
+            if (reading is DcsReading.Available answered)
+            {
+                return answered.Cluster;
+            }
+
+            if (postgres.Latest.IsRunning)
+            {
+                return null;
+            }
+
+            if (dcs.LoginError is { } loginError)
+            {
+                throw loginError; // The credentials are wrong or missing, and no local server needs this agent.
+            }
+
+            var failure = dcs.LastFailure;
+            HostLog.WaitingForDcs(context.Logger, dcs.Name, failure);
+            context.Service.ReportProgress($"waiting on {dcs.Name} ({failure})", DcsTimeout);
+        }
+    }
+}

@@ -1,7 +1,0 @@
-using System.Runtime.InteropServices;
-
-namespace HaAgent.Linux;
-
-/// <summary><c>struct rlimit</c>; see getrlimit(2).</summary>
-[StructLayout(LayoutKind.Sequential)]
-public readonly record struct ResourceLimit(ulong Soft, ulong Hard);

@@ -1,0 +1,11 @@
+using System.Net;
+
+namespace HaAgent.Platform.Network;
+
+/// <summary>Recognizes the hosts that no other machine can reach, without a DNS lookup.</summary>
+public static class LoopbackHost
+{
+    /// <param name="host">A name, or an IP address with or without a port.</param>
+    public static bool Matches(string host) =>
+        host == "localhost" || (IPEndPoint.TryParse(host, out var parsed) && IPAddress.IsLoopback(parsed.Address));
+}

@@ -1,0 +1,10 @@
+using HaAgent.Platform.Linux;
+
+namespace HaAgent.Platform.Processes;
+
+/// <summary>Locates the programs of the operating system that the agent runs, such as <c>setsid</c>.</summary>
+public static class SystemPrograms
+{
+    public static string? Find(string name) =>
+        ExecutableLocator.Find(name, $"{Environment.GetEnvironmentVariable("PATH")}:/usr/bin:/bin");
+}

@@ -1,0 +1,80 @@
+using System.Text.Json.Nodes;
+using HaAgent.Model.Settings;
+using HaAgent.Platform.FileSystem;
+using static HaAgent.Model.Settings.SettingTraits;
+using static HaAgent.Model.Settings.SettingTypes;
+
+namespace HaAgent.Postgres.Configuration.Settings;
+
+/// <summary>
+/// The section <c>haagent.diverged_wal</c> of the local configuration. It controls how WAL that the leader lacks is
+/// saved before a rewind or a removal of the data directory.
+/// </summary>
+/// <param name="Directory"><c>dir</c>, an absolute path. Null selects the default location.</param>
+/// <param name="MaxSize"><c>max_size</c>, the limit in bytes on all saved WAL. Zero disables saving.</param>
+/// <param name="MaxAge"><c>max_age</c>, after which saved WAL is deleted.</param>
+/// <param name="IsRequired"><c>required</c>: whether a failure to save postpones the rewind or removal.</param>
+internal sealed record DivergedWalOptions(string? Directory, long MaxSize, TimeSpan MaxAge, bool IsRequired)
+{
+    public static DivergedWalOptions Default { get; } = Read([], dataDirectory: "");
+
+    /// <exception cref="ConfigurationException">A setting is invalid.</exception>
+    public static DivergedWalOptions Read(JsonObject root, string dataDirectory)
+    {
+        var options = new DivergedWalOptions(
+            DivergedWalSchema.Directory.Read(root),
+            DivergedWalSchema.MaxSize.Read(root),
+            DivergedWalSchema.MaxAge.Read(root),
+            DivergedWalSchema.IsRequired.Read(root)
+        );
+        if (options.Directory is { } directory && UnixFileSystem.IsWithin(directory, dataDirectory))
+        {
+            throw DivergedWalSchema.Directory.CreateError(
+                root,
+                "is inside postgresql.data_dir, where a rewind deletes it. Move it out."
+            );
+        }
+
+        return options is { IsRequired: true, MaxSize: 0 }
+            ? throw DivergedWalSchema.IsRequired.CreateError(
+                root,
+                "contradicts max_size: 0, which disables saving. Remove either one."
+            )
+            : options;
+    }
+}
+
+/// <summary>Declares the section <c>haagent.diverged_wal</c>.</summary>
+internal static class DivergedWalSchema
+{
+    private const long DefaultSegmentSize = 16 << 20;
+
+    public static readonly SettingSection Section = new("haagent.diverged_wal") { Traits = RejectsEmpty };
+
+    /// <summary>
+    /// Where <see href="docs/operate/failover.md#find-the-commits-that-a-failover-lost">diverged WAL is saved</see>,
+    /// and <see href="docs/operate/troubleshooting.md#a-former-primary-has-unarchived-wal">unarchived WAL</see>. Each
+    /// member uses the subdirectory <c>SCOPE-NAME-PORT</c>.
+    /// </summary>
+    /// <value>next to <c>data_dir</c></value>
+    public static readonly Setting<string?> Directory = Section.Optional(
+        "dir",
+        AbsolutePath.Select(text => Path.TrimEndingDirectorySeparator(Path.GetFullPath(text))),
+        CreatedDirectory
+    );
+
+    /// <summary>The limit for all saves of the member. The oldest are deleted first. 0 disables saving.</summary>
+    public static readonly Setting<long> MaxSize = Section.Add(
+        "max_size",
+        Quantity(0, unit: "B")
+            .Named("at least 16MB (units: MB, GB, TB), or 0 to save nothing")
+            .Where(bytes => bytes is 0 or >= DefaultSegmentSize),
+        "1GB"
+    );
+
+    /// <summary>Older saves are deleted. Move a save elsewhere to keep it.</summary>
+    public static readonly Setting<TimeSpan> MaxAge = Section.Add("max_age", Duration(60, int.MaxValue), "14d");
+
+    /// <summary>Postpones the rewind or removal until the save succeeds.</summary>
+    public static readonly Setting<bool> IsRequired = Section.Add("required", Flag, false);
+}

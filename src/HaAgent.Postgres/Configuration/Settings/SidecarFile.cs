@@ -1,0 +1,61 @@
+using HaAgent.Platform.FileSystem;
+
+namespace HaAgent.Postgres.Configuration.Settings;
+
+/// <summary>
+/// A small state file that describes a data directory. The file is stored next to the data directory, because the
+/// directory's contents belong to PostgreSQL and its tools.
+/// </summary>
+/// <param name="name">The suffix of the file name, for example <c>creating</c>.</param>
+/// <remarks>
+/// If the parent directory is not writable, the file is stored in the agent's run directory. In that case the content
+/// is also stored in an extended attribute of the data directory, because a reboot empties the run directory.
+/// </remarks>
+internal sealed class SidecarFile(PostgresOptions options, string name)
+{
+    public string Location => GetPath(options, name);
+
+    public static string GetPath(PostgresOptions options, string name) =>
+        IsNextToDataDirectory(options)
+            ? $"{options.DataDirectory}.haagent-{name}"
+            : Path.Combine(
+                options.RunDirectory!,
+                $"{options.DataDirectory.Replace('/', '-').TrimStart('-')}.haagent-{name}"
+            );
+
+    /// <exception cref="IOException">The answer is unknown.</exception>
+    public bool Exists =>
+        UnixFileSystem.Exists(Location) || DirectoryAttribute.Read(options.DataDirectory, name) is not null;
+
+    /// <summary>
+    /// Returns the file's content. Falls back to the extended attribute, and returns null if neither exists.
+    /// </summary>
+    public string? Read() =>
+        UnixFileSystem.Exists(Location)
+            ? File.ReadAllText(Location)
+            : DirectoryAttribute.Read(options.DataDirectory, name);
+
+    /// <exception cref="IOException">The file cannot be written.</exception>
+    public void Write(string content)
+    {
+        AtomicFile.Write(Location, content);
+        if (!IsNextToDataDirectory(options))
+        {
+            DirectoryAttribute.Write(options.DataDirectory, name, content);
+        }
+    }
+
+    public void Remove()
+    {
+        if (UnixFileSystem.Exists(Location))
+        {
+            File.Delete(Location);
+            UnixFileSystem.FsyncDirectory(Path.GetDirectoryName(Location)!);
+        }
+
+        DirectoryAttribute.Remove(options.DataDirectory, name);
+    }
+
+    private static bool IsNextToDataDirectory(PostgresOptions options) =>
+        options.IsParentDirectoryWritable || options.RunDirectory is null;
+}

@@ -1,0 +1,399 @@
+using HaAgent.Model.Server;
+using HaAgent.Platform.FileSystem;
+using HaAgent.Postgres.Server.Control;
+using HaAgent.Postgres.Server.Monitoring;
+using HaAgent.Postgres.Wal.Archiving;
+
+namespace HaAgent.Postgres.Provisioning.Directories;
+
+/// <summary>
+/// Prepares the data directory for creation, removes it, or moves it aside. All such changes go through this class.
+/// </summary>
+/// <remarks>
+/// Two marker files next to the directory record unfinished work. The creation marker shows that the directory is being
+/// created. The rewind marker shows that the directory is being rewound or removed.
+/// </remarks>
+internal sealed class DataDirectoryManager(ServerContext context)
+{
+    private readonly DataDirectoryReader _reader = new(context.Options, context.CreationMarker, context.RewindMarker);
+
+    /// <summary>
+    /// Removes the leftovers of a failed creation and writes the creation marker. Fails if a server is running, or if
+    /// the directory contains anything other than such leftovers.
+    /// </summary>
+    /// <param name="tablespaces">The tablespace directories that the creation method will write to.</param>
+    /// <returns>An error message, or null if the directory is now marked and is empty or missing.</returns>
+    public string? PrepareForCreation(string method, params IEnumerable<string> tablespaces)
+    {
+        var directory = context.DataDirectory;
+        if (!context.VerifyStopped())
+        {
+            return $"a server is running in {directory}";
+        }
+
+        if (context.CreationMarker.Exists)
+        {
+            CleanUpFailedCreation();
+        }
+
+        if (ValidateEmptyAndStopped() is { } problem)
+        {
+            return problem;
+        }
+
+        UnixFileSystem.CreatePrivateDirectories(Path.GetDirectoryName(directory)!);
+        context.RewindMarker.Remove(); // The marker referred to the old contents.
+        context.CreationMarker.Write(
+            method,
+            tablespaces.Where(path => !UnixFileSystem.Exists(path) || !Directory.EnumerateFileSystemEntries(path).Any())
+        );
+        if (Directory.Exists(directory))
+        {
+            // A directory with only hidden files counts as empty, but initdb and pg_basebackup reject it. Remove
+            // everything except lost+found.
+            ClearContents(directory);
+            RestrictPermissions();
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// Writes the creation marker but leaves existing files in place, for a replica creation method that can reuse
+    /// them. Fails if the control file still exists; <see cref="KeepFilesForReuse"/> must have deleted it.
+    /// </summary>
+    /// <returns>An error message, or null if no server is running and the directory is now marked.</returns>
+    public string? PrepareForReuse(string method)
+    {
+        if (ValidateEmptyAndStopped() is { } problem)
+        {
+            return problem;
+        }
+
+        UnixFileSystem.CreatePrivateDirectories(Path.GetDirectoryName(context.DataDirectory)!);
+        context.RewindMarker.Remove(); // The marker referred to the old contents.
+        context.CreationMarker.Write(method);
+        return null;
+    }
+
+    /// <summary>
+    /// Keeps the files so that a later replica creation can reuse them, but deletes the control file. No server can
+    /// then start from the files, and the directory counts as empty.
+    /// </summary>
+    public void KeepFilesForReuse()
+    {
+        var control = Path.Combine(context.DataDirectory, PgControlFile.RelativePath);
+        if (File.Exists(control))
+        {
+            File.Delete(control);
+            UnixFileSystem.FsyncDirectory(Path.GetDirectoryName(control)!);
+        }
+    }
+
+    /// <summary>
+    /// Removes the data directory if it is empty, so that a custom command can create it. A symbolic link or a mount
+    /// point is kept, because it determines where the data is stored.
+    /// </summary>
+    /// <returns>Whether the directory was removed.</returns>
+    public bool TryRemoveEmptyDirectory()
+    {
+        var directory = new DirectoryInfo(context.DataDirectory);
+        if (!directory.Exists || directory.LinkTarget is not null)
+        {
+            return false;
+        }
+
+        try
+        {
+            directory.Delete(recursive: false);
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false; // The directory is not empty, is a mount point, or has a read-only parent.
+        }
+    }
+
+    private string? ValidateEmptyAndStopped()
+    {
+        if (!context.VerifyStopped())
+        {
+            return $"a server is running in {context.DataDirectory}";
+        }
+
+        return _reader.Read() is DataDirectory.Empty ? null : $"{context.DataDirectory} is not empty";
+    }
+
+    /// <summary>
+    /// Sets the data directory's mode to 0700 if PostgreSQL would reject the current mode. initdb corrects the mode of
+    /// an existing directory, but pg_basebackup does not.
+    /// </summary>
+    public void RestrictPermissions()
+    {
+        var directory = context.DataDirectory;
+        const UnixFileMode Owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+        const UnixFileMode Allowed = Owner | UnixFileMode.GroupRead | UnixFileMode.GroupExecute;
+        if ((File.GetUnixFileMode(directory) & ~Allowed) != UnixFileMode.None)
+        {
+            File.SetUnixFileMode(directory, Owner);
+        }
+    }
+
+    /// <summary>
+    /// Removes the result of a failed creation, or moves it aside if its server has ever accepted connections.
+    /// </summary>
+    public void CleanUpFailedCreation()
+    {
+        if (context.CreationMarker.ServerHasAcceptedConnections)
+        {
+            MoveDirectoryAside();
+        }
+        else
+        {
+            Remove("it is incomplete");
+        }
+
+        ClearRecordedTablespaces();
+        context.CreationMarker.Remove();
+    }
+
+    /// <inheritdoc cref="IServerData.DiscardDataDirectoryAsync"/>
+    public Task<StepResult> DiscardAsync(
+        DiscardReason reason,
+        ArchiveBacklog backlog,
+        ReplacedData replaced,
+        ReplicaCreationPlan? replacement,
+        CancellationToken cancellationToken
+    ) =>
+        StepRunner.RunAsync(context, "discarding the data directory", () =>
+            Task.FromResult(Discard(reason, backlog, replaced, replacement, cancellationToken))
+        );
+
+    private string? Discard(
+        DiscardReason reason,
+        ArchiveBacklog backlog,
+        ReplacedData replaced,
+        ReplicaCreationPlan? replacement,
+        CancellationToken cancellationToken
+    )
+    {
+        if (!context.VerifyStopped())
+        {
+            return $"a server is running in {context.DataDirectory}";
+        }
+
+        if (reason != DiscardReason.CreationFailed)
+        {
+            // First check that a new replica can be created. If it cannot, keep the old data.
+            if (
+                (context.Layout.ValidateForCreation(context.Configuration)?.Text ?? ValidateTablespaceDirectories()) is
+                { } problem
+            )
+            {
+                return $"the replica could not be recreated: {problem}";
+            }
+
+            backlog.SaveBeforeRemoval(cancellationToken);
+
+            var system = replacement?.SystemIdentifier;
+            if (context.Configuration.ReplicaMethods[0].KeepsData && replacement is not { ForceBaseBackup: true })
+            {
+                DiscardForReuse(backlog, replaced, system, cancellationToken);
+                return null;
+            }
+
+            // Write the rewind marker first. If the agent dies during the removal, the marker keeps the next agent
+            // process from using the partly removed directory.
+            context.RewindMarker.Write();
+            if (_reader.Read() is not DataDirectory.Empty)
+            {
+                replaced.KeepIfPossible(
+                    GetExclusiveLinkedDirectories(),
+                    system,
+                    leavesOriginals: false,
+                    cancellationToken
+                );
+            }
+        }
+
+        RemoveOrMoveAside(reason);
+        context.RewindMarker.Remove();
+        ClearRecordedTablespaces();
+        context.CreationMarker.Remove();
+        return null;
+    }
+
+    /// <summary>Leaves the files for a method that overwrites them, and keeps a copy of intact data.</summary>
+    private void DiscardForReuse(
+        ArchiveBacklog backlog,
+        ReplacedData replaced,
+        string? system,
+        CancellationToken cancellationToken
+    )
+    {
+        if (_reader.Read() is DataDirectory.Initialized { IsDamaged: false })
+        {
+            replaced.KeepIfPossible(GetExclusiveLinkedDirectories(), system, leavesOriginals: true, cancellationToken);
+        }
+
+        // The operator may have started the server during the copy.
+        UnusedData.Verify(context, context.DataDirectory);
+        var method = context.Configuration.ReplicaMethods[0].Name;
+        context.RewindMarker.Write();
+        context.CreationMarker.Write(method);
+        KeepFilesForReuse();
+        backlog.Kept.Delete();
+        context.RewindMarker.Remove();
+        PgLog.FilesKept(context.Log, context.DataDirectory, method);
+    }
+
+    private void RemoveOrMoveAside(DiscardReason reason)
+    {
+        switch (reason)
+        {
+            case DiscardReason.CreationFailed when context.CreationMarker.Exists && !MayHoldClientData():
+                Remove("its creation failed");
+                break;
+            case DiscardReason.CreationFailed:
+                MoveDirectoryAside();
+                break;
+            case DiscardReason.Requested:
+                Remove("an operator requested reinitialization");
+                break;
+
+            // The operator has allowed the remaining cases through the remove_data_directory_on_* settings.
+            case DiscardReason.RewindFailed:
+                Remove("the rewind failed");
+                break;
+            default:
+                Remove("its timeline has diverged from the leader's");
+                break;
+        }
+    }
+
+    /// <summary>Returns whether a server has run in the directory that the creation marker calls incomplete.</summary>
+    /// <remarks>
+    /// The marker is outside the directory, so it remains if an operator mounts or copies other data there. Only a
+    /// postmaster writes <c>postmaster.opts</c>, and backup tools omit that file.
+    /// </remarks>
+    private bool MayHoldClientData() =>
+        context.CreationMarker.ServerHasAcceptedConnections
+        || (
+            _reader.Read() is DataDirectory.Initialized { HasBackupLabel: false } or DataDirectory.Unreadable
+            && UnixFileSystem.Exists(Path.Combine(context.DataDirectory, "postmaster.opts"))
+        );
+
+    /// <summary>
+    /// Returns an error message if a tablespace directory contains files that do not belong to this server, such as
+    /// those of another major version. The agent does not remove such files, and pg_basebackup rejects a non-empty
+    /// directory.
+    /// </summary>
+    private string? ValidateTablespaceDirectories()
+    {
+        if (
+            context.Configuration.BaseBackupArguments.Any(argument =>
+                argument.StartsWith("--tablespace-mapping", StringComparison.Ordinal)
+            )
+        )
+        {
+            return null; // The mapping may direct the base backup to another directory.
+        }
+
+        return
+            LinkedDirectory
+                .FindAll(context.DataDirectory)
+                .SelectMany(linked => linked.GetForeignEntries())
+                .FirstOrDefault()
+                is { } foreignEntry
+            ? $"{foreignEntry} does not belong to this server, and pg_basebackup needs an empty directory for a tablespace. "
+                + "Remove the entry if it is unused, or set another directory with tablespace-mapping in postgresql.basebackup"
+            : null;
+    }
+
+    /// <summary>
+    /// Removes the contents of the data directory, and this server's files in the linked <c>pg_wal</c> and tablespace
+    /// directories. If the removal fails, the remaining files are moved aside.
+    /// </summary>
+    private void Remove(string reason)
+    {
+        var directory = context.DataDirectory;
+        if (!Directory.Exists(directory) || !Directory.EnumerateFileSystemEntries(directory).Any())
+        {
+            return;
+        }
+
+        // Find the links first: the lookup reads PG_VERSION, which is about to be removed.
+        var linkedDirectories = GetExclusiveLinkedDirectories();
+        try
+        {
+            foreach (var linked in linkedDirectories)
+            {
+                Delete(linked.GetOwnEntries());
+            }
+
+            ClearContents(directory);
+            PgLog.Removed(context.Log, directory, reason);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            PgLog.StepFailed(context.Log, $"removing {directory}", e.Message);
+            new DataDirectoryMover(context).MoveAside(linkedDirectories);
+        }
+    }
+
+    private void MoveDirectoryAside()
+    {
+        if (Directory.Exists(context.DataDirectory))
+        {
+            new DataDirectoryMover(context).MoveAside(GetExclusiveLinkedDirectories());
+        }
+    }
+
+    /// <summary>
+    /// Returns the linked <c>pg_wal</c> and tablespace directories that no other running server uses.
+    /// </summary>
+    private List<LinkedDirectory> GetExclusiveLinkedDirectories()
+    {
+        var linkedDirectories = LinkedDirectory.FindAll(context.DataDirectory);
+        linkedDirectories.RemoveAll(IsSharedWithOtherServer);
+        return linkedDirectories;
+    }
+
+    /// <summary>
+    /// Clears the tablespace directories recorded in the creation marker. A failed base backup may leave files in those
+    /// directories without the links in <c>pg_tblspc</c> that lead to them.
+    /// </summary>
+    private void ClearRecordedTablespaces()
+    {
+        foreach (var path in context.CreationMarker.Tablespaces.Where(Directory.Exists))
+        {
+            var recorded = new LinkedDirectory(path, UnixFileSystem.GetRealPath(path) ?? path, "PG_");
+            if (recorded.GetOwnEntries().Any() && !IsSharedWithOtherServer(recorded))
+            {
+                Delete(recorded.GetOwnEntries());
+                PgLog.Removed(context.Log, path, "a base backup failed");
+            }
+        }
+    }
+
+    private bool IsSharedWithOtherServer(LinkedDirectory linked)
+    {
+        var otherDataDirectory = linked.FindOtherServer(context.DataDirectory);
+        if (otherDataDirectory is not null)
+        {
+            PgLog.SharedDirectorySkipped(context.Log, linked.Target, linked.Link, otherDataDirectory);
+        }
+
+        return otherDataDirectory is not null;
+    }
+
+    /// <summary>
+    /// Deletes the contents of a directory. The directory itself is kept, because it may be a mount point and the
+    /// operator chose its owner and mode.
+    /// </summary>
+    private void ClearContents(string directory) =>
+        Delete(new DirectoryInfo(directory).EnumerateFileSystemInfos().Where(entry => entry.Name != "lost+found"));
+
+    private void Delete(IEnumerable<FileSystemInfo> entries) =>
+        UnusedData.Verify(context, context.DataDirectory).Delete(entries.Select(entry => entry.FullName));
+}

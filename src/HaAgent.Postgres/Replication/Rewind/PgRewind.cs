@@ -1,0 +1,445 @@
+using HaAgent.Model.Server;
+using HaAgent.Platform.Linux;
+using HaAgent.Platform.Processes;
+using HaAgent.Postgres.Configuration.Parameters;
+using HaAgent.Postgres.Configuration.Reconfiguration;
+using HaAgent.Postgres.Configuration.Versions;
+using HaAgent.Postgres.Connections.Libpq;
+using HaAgent.Postgres.Connections.Sql;
+using HaAgent.Postgres.Server.Control;
+using HaAgent.Postgres.Server.Monitoring;
+using HaAgent.Postgres.Server.Processes;
+using HaAgent.Postgres.Wal.Archiving;
+using HaAgent.Postgres.Wal.Files;
+using Npgsql;
+
+namespace HaAgent.Postgres.Replication.Rewind;
+
+/// <summary>Synchronizes a diverged data directory with the leader by running <c>pg_rewind</c>.</summary>
+/// <param name="saveDivergedWal">
+/// Saves the WAL that the rewind will discard. See <see cref="IServerData.SaveDivergedWalAsync"/>.
+/// </param>
+/// <remarks>
+/// A marker file exists while <c>pg_rewind</c> runs. If the marker is left behind, the data directory may be partly
+/// overwritten and must be reinitialized.
+/// </remarks>
+internal sealed class PgRewind(
+    ServerContext context,
+    ArchiveBacklog backlog,
+    ConfigurationApplier applier,
+    Func<DivergenceFacts, CancellationToken, Task<StepResult>> saveDivergedWal
+)
+{
+    /// <summary>Less than the time after which a rewind from a former leader is canceled.</summary>
+    private const int ConnectTimeoutSeconds = 8;
+
+    private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly SingleUserRecovery _recovery = new(context);
+
+    /// <summary>
+    /// Performs the preparation that does not need the leader, such as crash recovery. Repeating the call has no
+    /// further effect.
+    /// </summary>
+    /// <returns>The failure, or null if the data directory is ready for a rewind.</returns>
+    public async Task<RewindResult?> PrepareAsync(CancellationToken cancellationToken) =>
+        await CatchIoErrorsAsync(() => PrepareDataDirectoryAsync(cancellationToken));
+
+    public async Task<RewindResult> RunAsync(Upstream leader, CancellationToken cancellationToken)
+    {
+        var startedAt = context.Now;
+        var result = (await CatchIoErrorsAsync(async () => await RewindAsync(leader, cancellationToken)))!;
+        if (result.Outcome == RewindOutcome.Done)
+        {
+            PgLog.StepDone(context.Log, "rewind", (context.Now - startedAt).TotalSeconds);
+        }
+
+        return result;
+    }
+
+    private async Task<RewindResult?> CatchIoErrorsAsync(Func<Task<RewindResult?>> step)
+    {
+        try
+        {
+            return await step();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or StalledException)
+        {
+            // The rewind marker is written before pg_rewind starts. If there is no marker, the data directory is not
+            // partly overwritten, so the rewind can be retried after an error such as a full disk.
+            // An interruption can lead to the removal of the data, so leave an unreadable marker to the next attempt.
+            var hasStarted = OptionalRead.Run(() => context.RewindMarker.Exists);
+            return Report(hasStarted ? RewindOutcome.Interrupted : RewindOutcome.NotStarted, e.Message);
+        }
+    }
+
+    private async Task<RewindResult?> PrepareDataDirectoryAsync(CancellationToken cancellationToken)
+    {
+        if (!context.VerifyStopped())
+        {
+            // The server's last processes may still be exiting. NotStarted makes the caller retry.
+            return Report(RewindOutcome.NotStarted, "the server is running");
+        }
+
+        if (context.Layout.ValidateForStart(context.Configuration)?.Text is { } layoutProblem)
+        {
+            // pg_rewind may start a server itself, which would fail with this layout of the configuration files. The
+            // data is intact and must not be removed, so report NotStarted, which makes the caller retry.
+            return Report(RewindOutcome.NotStarted, layoutProblem);
+        }
+
+        if (context.RewindMarker.Exists)
+        {
+            return Report(
+                RewindOutcome.Failed,
+                "an earlier rewind was interrupted: the data directory mixes two histories and must be reinitialized"
+            );
+        }
+
+        if (await CheckPrerequisitesAsync(cancellationToken) is { } failure)
+        {
+            return failure;
+        }
+
+        // The options of the tools depend on the version, which is not known yet if the agent has never started the
+        // server.
+        await context.Binary.GetInfoAsync(cancellationToken);
+        var control = await context.ControlData.ReadFactsAsync(cancellationToken);
+        return HasReliableTimeline(control) ? null : await RecoverAsync(cancellationToken);
+    }
+
+    /// <summary>A failed rewind can cause the data's removal, so only evidence of damage counts as one.</summary>
+    private async Task<RewindResult?> RecoverAsync(CancellationToken cancellationToken)
+    {
+        if (await _recovery.RunAsync(cancellationToken) is not { } problem)
+        {
+            return null;
+        }
+
+        var detail = $"crash recovery before the rewind: {problem}";
+        if (ToolMessages.ShowsDamagedData(problem))
+        {
+            return Report(RewindOutcome.Failed, detail);
+        }
+
+        // The cause may be a parameter, and nothing else writes the operator's correction while the server is stopped.
+        // As before a start in recovery, the unarchived WAL is taken over before standby.signal is written.
+        backlog.KeepIfFormerPrimary();
+        await applier.RunAsync(new(IsPrimary: false, Follow: null, Force: false), cancellationToken);
+        return Report(RewindOutcome.NotStarted, detail);
+    }
+
+    private async Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken)
+    {
+        if (!UpstreamAddress.TryParse(leader.ConnUrl, out var address))
+        {
+            return Report(RewindOutcome.NotStarted, $"the conn_url of {leader.Name} is invalid: '{leader.ConnUrl}'");
+        }
+
+        var localFiles = context.Backups.ReadFilesBeforeRewind(context.Configuration);
+        if (await PrepareDataDirectoryAsync(cancellationToken) is { } failure)
+        {
+            return failure;
+        }
+
+        PassFile.Write(context.Options.PassFile, address, context.Options.Rewind, context.Options.Replication);
+        var preparation = new RewindPreparation(context);
+        ProcessResult result;
+        try
+        {
+            var isRemote = leader.Remote is not null;
+            if (await preparation.CheckAndPrepareAsync(address, isRemote, cancellationToken) is { } leaderFailure)
+            {
+                return Report(leaderFailure.Outcome, leaderFailure.Detail);
+            }
+
+            // Save the diverged WAL before pg_rewind discards it. That WAL is still complete, because any crash
+            // recovery above was run without recycling segments.
+            var facts = await new DivergenceInspector(context).CollectFactsAsync(leader, cancellationToken);
+            if (await saveDivergedWal(facts, cancellationToken) is { Succeeded: false } saveResult)
+            {
+                return Report(RewindOutcome.NotStarted, saveResult.Detail);
+            }
+
+            var shared = backlog.SaveBeforeRewind(facts, RewindRelay.IsAvailable, cancellationToken);
+            result = await RunToolAsync(address, preparation, shared, cancellationToken);
+            backlog.RestoreAfterRewind(shared);
+        }
+        finally
+        {
+            preparation.RestoreFileModes();
+        }
+
+        context.Backups.RestoreAfterRewind(localFiles);
+        return await EvaluateResultAsync(result, address, cancellationToken);
+    }
+
+    private async Task<RewindResult> EvaluateResultAsync(
+        ProcessResult result,
+        UpstreamAddress address,
+        CancellationToken cancellationToken
+    )
+    {
+        if (result.Succeeded)
+        {
+            // Remove the marker first, so that a later failure does not leave the data directory marked as damaged.
+            context.RewindMarker.Remove();
+            if (context.Configuration.HasLogicalSlots)
+            {
+                new SlotFiles(context.DataDirectory).RemoveLogical();
+            }
+
+            // The server was shut down, and a rewind changes that state in the control file.
+            var wasUnnecessary = PgControlFile.Read(context.DataDirectory).State != ControlState.InArchiveRecovery;
+            if (!wasUnnecessary)
+            {
+                await MinimumRecoveryPoint.MakeReachableAsync(context, address, cancellationToken);
+            }
+
+            return Report(wasUnnecessary ? RewindOutcome.NotNeeded : RewindOutcome.Done, "");
+        }
+
+        if (ToolMessages.HasFailedToLoad(result))
+        {
+            context.RewindMarker.Remove();
+            return Report(RewindOutcome.Unavailable, $"pg_rewind: {result.ErrorSummary}");
+        }
+
+        if (result.HasTimedOut && ToolMessages.WasKilledBeforeCopying(result.Error))
+        {
+            context.RewindMarker.Remove();
+            return Report(
+                RewindOutcome.NotStarted,
+                "pg_rewind made no progress, and was killed before it changed any file"
+            );
+        }
+
+        if (!ToolMessages.HasChangedNothing(result))
+        {
+            return Report(
+                RewindOutcome.Interrupted,
+                $"pg_rewind may have changed files before it failed, so the member must be reinitialized (pg_rewind: {result.ErrorSummary})"
+            );
+        }
+
+        context.RewindMarker.Remove();
+
+        // If the leader is unreachable or not a primary, that may be the cause of the failure, so let the caller retry.
+        // A retry cannot help if the local control file is unreadable.
+        var isLeaderReachablePrimary =
+            !ToolMessages.HasFailedToConnect(result) && await IsReachablePrimaryAsync(address, cancellationToken);
+        var isControlFileReadable = await context.ControlData.ReadFactsAsync(cancellationToken) is not null;
+        return Report(
+            isLeaderReachablePrimary || !isControlFileReadable ? RewindOutcome.Failed : RewindOutcome.NotStarted,
+            $"pg_rewind: {result.ErrorSummary}"
+        );
+    }
+
+    private void WriteMarker()
+    {
+        try
+        {
+            context.RewindMarker.Write();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The marker may exist despite the error, and would mark the intact data directory as damaged.
+            context.RewindMarker.Remove();
+            throw;
+        }
+    }
+
+    /// <summary>Returns whether pg_rewind can read the server's final LSN and timeline from the control file.</summary>
+    /// <remarks>
+    /// Before version 16, pg_rewind reads only the timeline of the last checkpoint. If the server switched timelines
+    /// and stopped before its next checkpoint, that timeline is outdated, and pg_rewind would find nothing to do.
+    /// </remarks>
+    private static bool HasReliableTimeline(ControlFacts? control) =>
+        control?.State switch
+        {
+            ControlState.ShutDown => true,
+            ControlState.ShutDownInRecovery => control.MinimumRecoveryEnd.Timeline <= control.Checkpoint.Timeline,
+            _ => false,
+        };
+
+    /// <summary>Returns why a rewind cannot work at all, or null.</summary>
+    private async Task<RewindResult?> CheckPrerequisitesAsync(CancellationToken cancellationToken)
+    {
+        var tool = context.Configuration.GetToolPath("pg_rewind");
+        if (!ExecutableLocator.IsExecutable(tool))
+        {
+            return Report(RewindOutcome.Unavailable, $"{tool} does not exist. Check postgresql.bin_dir");
+        }
+
+        var control = await context.ControlData.ReadFactsAsync(cancellationToken);
+        if (control is null)
+        {
+            return Report(RewindOutcome.Unavailable, "the local control file cannot be read");
+        }
+
+        if (
+            File.Exists(Path.Combine(context.DataDirectory, DataDirectoryReader.BackupLabel))
+            && !WalEndReader.Read(context.DataDirectory, control.SystemIdentifier).Lsn.IsKnown
+        )
+        {
+            return Report(
+                RewindOutcome.NotPossible,
+                "the data directory is a restored backup without WAL. "
+                    + "Restore a backup from before the divergence, or reinitialize the member"
+            );
+        }
+
+        return control.HasChecksumsOrWalLogHints
+            ? null
+            : Report(
+                RewindOutcome.Unavailable,
+                "neither wal_log_hints nor data checksums were on when this server last ran"
+            );
+    }
+
+    /// <summary>
+    /// Runs pg_rewind. If it fails because a WAL segment is missing, restores that segment from the archive and runs it
+    /// again, unless pg_rewind calls <c>restore_command</c> itself.
+    /// </summary>
+    private async Task<ProcessResult> RunToolAsync(
+        UpstreamAddress leader,
+        RewindPreparation preparation,
+        SharedSegments? shared,
+        CancellationToken cancellationToken
+    )
+    {
+        var restoredSegments = new HashSet<string>(StringComparer.Ordinal);
+        await using var relay =
+            preparation.HasLeaderSocket || shared is not null
+                ? new RewindRelay(
+                    token => context.ConnectAsync(leader, LeaderTimeout, token, statementTimeoutMs: 0),
+                    shared
+                )
+                : null;
+        var connectionOptions = relay?.Start()
+            ?? ConnInfo.Build(
+                leader,
+                context.Configuration.RewindUser,
+                context.Configuration.Database,
+                context.Binary.LastVersion
+            );
+        connectionOptions["options"] = preparation.StartupOptions;
+
+        // The tool's own error proves that it has changed nothing. If it were killed, it would have printed nothing.
+        connectionOptions["connect_timeout"] = $"{ConnectTimeoutSeconds}";
+        ConnInfo.RequirePrimary(connectionOptions, context.Binary.LastVersion);
+        var (connection, environment) = ConnInfo.PrepareForTool(connectionOptions, context.Options.PassFile);
+        environment["PGCLIENTENCODING"] = "SQL_ASCII"; // File names must arrive without conversion.
+        environment["PGMAXPROTOCOLVERSION"] = "3.0"; // The relay does not negotiate another version.
+        foreach (var (name, value) in context.PrepareServerEnvironment())
+        {
+            environment[name] = value;
+        }
+
+        ConnInfo.IgnoreInheritedOverrides(environment);
+
+        // Building the arguments reads files and may fail, so do it before the marker is written.
+        var arguments = BuildArguments(connection, out var usesRestoreCommand);
+        WriteMarker();
+        while (true)
+        {
+            var command = new Command(context.Configuration.GetToolPath("pg_rewind"), arguments)
+            {
+                Environment = environment,
+            };
+            var result = await RunUntilStalledAsync(command, cancellationToken);
+            var isFinal = result.Succeeded || result.HasTimedOut || usesRestoreCommand;
+            var missing = isFinal ? null : ToolMessages.ParseMissingSegment(result.Error + result.Output);
+            if (
+                missing is null
+                || !restoredSegments.Add(missing)
+                || !await new WalArchiveCommands(context).RestoreAsync(missing, cancellationToken)
+            )
+            {
+                return result;
+            }
+        }
+    }
+
+    /// <summary>Runs the tool. If it is killed, returns its output, which shows whether the data is intact.</summary>
+    private async Task<ProcessResult> RunUntilStalledAsync(Command command, CancellationToken cancellationToken)
+    {
+        var (lastLine, finalOutput) = ("", Task.FromResult(""));
+        command = command with
+        {
+            OnErrorLine = line => lastLine = line,
+            OnKilled = killed => finalOutput = killed.Error,
+            GetWait = () => ToolMessages.IsListingSourceFiles(lastLine) ? CommandWait.OtherHost : CommandWait.None,
+        };
+        try
+        {
+            return await new WorkProbe(context, "pg_rewind").RunAsync(command, cancellationToken);
+        }
+        catch (Exception e) when (e is StalledException or OperationCanceledException)
+        {
+            await TaskWait.WaitForAnyAsync(context.Clock, KillTimeout, CancellationToken.None, finalOutput);
+            var output = finalOutput.IsCompleted ? await finalOutput : "";
+            return new(ExitCode: null, Output: "", output + e.Message) { HasTimedOut = true };
+        }
+    }
+
+    private List<string> BuildArguments(string connection, out bool usesRestoreCommand)
+    {
+        var configuration = context.Configuration;
+        var version = context.Binary.LastVersion;
+        List<string> arguments =
+        [
+            "--progress",
+            $"--target-pgdata={context.DataDirectory}",
+            $"--source-server={connection}",
+            .. configuration.RewindArguments,
+        ];
+        var hasSeparateConfigDirectory = context.Options.ConfigDirectory != context.DataDirectory;
+
+        // With --restore-target-wal, pg_rewind fails unless it finds restore_command in postgresql.conf. A former
+        // primary does not set that parameter, so pass the option only if the parameter is there.
+        usesRestoreCommand =
+            (!hasSeparateConfigDirectory || version.Has(PostgresCapability.RewindConfigFile))
+            && ConfReader.Read(context.Files.GetConfPath(configuration)).FindEffective("restore_command")
+                is { Value.Length: > 0 };
+        if (usesRestoreCommand)
+        {
+            arguments.Add("--restore-target-wal");
+        }
+
+        if (hasSeparateConfigDirectory && version.Has(PostgresCapability.RewindConfigFile))
+        {
+            arguments.Add("--config-file=" + context.Files.GetConfPath(configuration));
+        }
+
+        return arguments;
+    }
+
+    private async Task<bool> IsReachablePrimaryAsync(UpstreamAddress leader, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using var session = await context.ConnectAsync(leader, LeaderTimeout, cancellationToken);
+            return (await session.QueryAsync(PostgresQueries.IsInRecovery)) is [[false]];
+        }
+        catch (Exception e) when (e is NpgsqlException or TimeoutException)
+        {
+            return false;
+        }
+    }
+
+    private RewindResult Report(RewindOutcome outcome, string detail)
+    {
+        if (outcome is RewindOutcome.NotStarted)
+        {
+            PgLog.StepFailed(context.Log, "rewind", $"{detail}. It will be retried");
+        }
+        else if (outcome is not (RewindOutcome.Done or RewindOutcome.NotNeeded))
+        {
+            PgLog.StepFailed(context.Log, "rewind", detail);
+        }
+
+        return new RewindResult(outcome, detail);
+    }
+}

@@ -1,0 +1,90 @@
+using HaAgent.Platform.Processes;
+using HaAgent.Postgres.Configuration.Files;
+using HaAgent.Postgres.Connections.Sql;
+using HaAgent.Postgres.Server.Control;
+using HaAgent.Postgres.Server.Monitoring;
+
+namespace HaAgent.Postgres.Replication.Rewind;
+
+/// <summary>
+/// Runs crash recovery in a single-user backend, so that pg_rewind finds a cleanly shut down data directory.
+/// </summary>
+/// <remarks>
+/// Single-user mode does not support standby mode, so the signal files are removed. The next start recreates them.
+/// <c>wal_keep_size</c> is at its maximum, so that the recovery recycles no WAL and changes no archive status.
+/// </remarks>
+internal sealed class SingleUserRecovery(ServerContext context)
+{
+    /// <summary>Runs the recovery.</summary>
+    /// <returns>An error message, or null if the data directory was recovered.</returns>
+    public async Task<string?> RunAsync(CancellationToken cancellationToken)
+    {
+        File.Delete(Path.Combine(context.DataDirectory, DataDirectoryReader.StandbySignal));
+        File.Delete(Path.Combine(context.DataDirectory, "recovery.signal"));
+        List<string> arguments = ["--single", "-D", context.DataDirectory];
+        foreach (var (name, value) in ReadOptionsOfLastStart())
+        {
+            arguments.AddRange(["-c", $"{name}={value}"]);
+        }
+
+        // Set the paths explicitly. If the data directory was copied manually, the options of the last start still name
+        // the original directory. Also, Debian's pg_ctlcluster passes the configuration file with -c, which
+        // ParseOptions ignores.
+        var configurationFile = context.Files.GetConfPath(context.Configuration);
+        if (File.Exists(configurationFile))
+        {
+            arguments.AddRange(["-c", "config_file=" + configurationFile]);
+            StatsTempDirectory.Prepare(
+                configurationFile,
+                context.DataDirectory,
+                context.Binary.LastVersion,
+                context.Warn
+            );
+        }
+
+        arguments.AddRange(SessionSettings.ForAgent(context.Binary.LastVersion, isSuperuser: true).ToServerArguments());
+        arguments.AddRange([
+            "-c",
+            "data_directory=" + context.DataDirectory,
+            "-c",
+            "archive_mode=off",
+            "-c",
+            "wal_keep_size=2147483647",
+            "-c",
+            "lc_messages=C",
+            "template1",
+        ]);
+        var command = new Command(context.Configuration.GetToolPath("postgres"), arguments)
+        {
+            Environment = context.PrepareServerEnvironment(),
+        };
+        var result = await new WorkProbe(context, "the crash recovery").RunAsync(command, cancellationToken);
+        return result.Succeeded ? null : result.ErrorSummary;
+    }
+
+    /// <summary>Returns the <c>--name=value</c> arguments in the content of <c>postmaster.opts</c>.</summary>
+    /// <remarks>PostgreSQL writes the program unquoted, then each argument in double quotes without escaping.</remarks>
+    internal static IEnumerable<(string Name, string Value)> ParseOptions(string content)
+    {
+        var start = content.IndexOf(" \"-", StringComparison.Ordinal);
+        var end = content.LastIndexOf('"');
+        if (start < 0 || end < start + 2)
+        {
+            yield break;
+        }
+
+        foreach (var argument in content[(start + 2)..end].Split("\" \""))
+        {
+            if (argument.Split('=', 2) is [['-', '-', .. var name], var value])
+            {
+                yield return (name.Replace('-', '_'), value);
+            }
+        }
+    }
+
+    private IEnumerable<(string Name, string Value)> ReadOptionsOfLastStart()
+    {
+        var path = Path.Combine(context.DataDirectory, "postmaster.opts");
+        return File.Exists(path) ? ParseOptions(File.ReadAllText(path)) : [];
+    }
+}

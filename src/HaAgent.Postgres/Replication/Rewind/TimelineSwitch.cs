@@ -1,0 +1,98 @@
+using System.Text;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Platform.FileSystem;
+using HaAgent.Postgres.Connections.Sql;
+using HaAgent.Postgres.Server.Monitoring;
+using HaAgent.Postgres.Wal.Files;
+
+namespace HaAgent.Postgres.Replication.Rewind;
+
+/// <summary>Lets a standby switch timelines although its old timeline ends with an incomplete record.</summary>
+/// <remarks>
+/// Recovery reads the segment with the switch point from the old timeline unless <c>pg_wal</c> has that segment for the
+/// new timeline. The history file alone is therefore not enough. This class creates the segment as a promotion does: it
+/// copies the old one up to the switch point. Streaming later fills in the rest, and no existing file is changed.
+/// </remarks>
+internal static class TimelineSwitch
+{
+    private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>
+    /// Prepares <c>pg_wal</c> if the running standby has replayed up to the switch point and waits for a later segment.
+    /// </summary>
+    /// <returns>Whether a restart now lets the standby follow the leader. A failure is logged.</returns>
+    public static async Task<bool> PrepareAsync(ServerContext context, SqlSession leader, DivergenceFacts facts)
+    {
+        var (local, history) = (facts.Local, facts.LeaderHistory);
+        var index = history.TakeWhile(line => line.ParentTimeline != local.Timeline).Count();
+        if (index == history.Length || history[index].SwitchPoint != local.Lsn || facts.IsSameTimeline == false)
+        {
+            return false;
+        }
+
+        if (
+            context.Readings.Latest.Sql is not SqlReading.Answered { InRecovery: true } sql
+            || sql.Received <= local.Lsn
+        )
+        {
+            return false;
+        }
+
+        var next = index + 1 < history.Length ? history[index + 1].ParentTimeline : facts.LeaderTimeline;
+        var isPrepared = false;
+        await StepRunner.RunAsync(context, $"preparing the switch to timeline {next}", logOnlyFailure: true, async () =>
+        {
+            var wal = await context.Disk.RunAsync(
+                () => WalPageReader.FindLast(GetWalDirectory(context), facts.LeaderSystemIdentifier),
+                DiskTimeout
+            );
+            if (wal is null || sql.Received.Value / wal.Size == local.Lsn.Value / wal.Size)
+            {
+                return null;
+            }
+
+            await FetchHistoryFilesAsync(context, leader, local.Timeline, facts.LeaderTimeline);
+            isPrepared = await context.Disk.RunAsync(() => CreateFirstSegment(context, wal, local, next), DiskTimeout);
+            return null;
+        });
+        return isPrepared;
+    }
+
+    /// <summary>Fetches the same files as a WAL receiver. PostgreSQL does not look beyond a missing one.</summary>
+    private static async Task FetchHistoryFilesAsync(
+        ServerContext context,
+        SqlSession leader,
+        Timeline local,
+        Timeline latest
+    )
+    {
+        for (var id = local.Value + 1; id <= latest.Value; id++)
+        {
+            var name = TimelineHistory.GetFileName(new Timeline(id));
+            var path = Path.Combine(GetWalDirectory(context), name);
+            if (!UnixFileSystem.Exists(path))
+            {
+                var rows = await leader.QueryAsync(PostgresQueries.ReadHistoryFile, "pg_wal/" + name);
+                var content = Encoding.UTF8.GetString((byte[])rows[0][0]!);
+                AtomicFile.WriteData(path, content, context.DataDirectory);
+            }
+        }
+    }
+
+    private static bool CreateFirstSegment(ServerContext context, WalPageReader wal, WalPosition end, Timeline next)
+    {
+        var path = (wal with { Timeline = next }).GetSegmentPath(end.Lsn.Value);
+        if (!UnixFileSystem.Exists(path))
+        {
+            var length = end.Lsn.Value % wal.Size;
+            var shared = (wal with { Timeline = end.Timeline }).ReadBytes(end.Lsn.Value - length, (int)length)
+                ?? throw new IOException($"the WAL before {end.Lsn} is missing");
+            WalChunkFiles.CreateSegment(wal, path, AtomicFile.GetDefaultMode(path, context.DataDirectory), shared);
+        }
+
+        return true;
+    }
+
+    private static string GetWalDirectory(ServerContext context) => Path.Combine(context.DataDirectory, "pg_wal");
+}

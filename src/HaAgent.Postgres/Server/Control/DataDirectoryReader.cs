@@ -1,0 +1,98 @@
+using HaAgent.Model.Server;
+using HaAgent.Platform.FileSystem;
+using HaAgent.Postgres.Configuration.Settings;
+
+namespace HaAgent.Postgres.Server.Control;
+
+/// <summary>
+/// Determines the state of the data directory. Performs blocking I/O, so the agent's event loop must not call this
+/// class.
+/// </summary>
+internal sealed class DataDirectoryReader(
+    PostgresOptions options,
+    CreationMarker creationMarker,
+    RewindMarker rewindMarker
+)
+{
+    public const string StandbySignal = "standby.signal";
+    public const string BackupLabel = "backup_label";
+
+    public DataDirectory Read()
+    {
+        var path = options.DataDirectory;
+        try
+        {
+            if (!UnixFileSystem.Exists(path))
+            {
+                return new DataDirectory.Empty();
+            }
+
+            if (File.Exists(path))
+            {
+                return new DataDirectory.Foreign($"{path} is not a directory");
+            }
+
+            if (UnixFileSystem.Stat(path) is var (owner, _) && owner != UnixFileSystem.CurrentUserId)
+            {
+                return new DataDirectory.Unreadable(
+                    $"{path} belongs to user id {owner}, not to the agent's user ({UnixFileSystem.CurrentUserId})"
+                );
+            }
+
+            return UnixFileSystem.Exists(Path.Combine(path, PgControlFile.RelativePath))
+                ? ReadInitialized(path)
+                : ReadWithoutControlFile(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return new DataDirectory.Unreadable(e.Message);
+        }
+    }
+
+    private DataDirectory ReadInitialized(string path)
+    {
+        try
+        {
+            var control = PgControlFile.Read(path);
+            return new DataDirectory.Initialized(
+                control.SystemIdentifier,
+                control.State,
+                control.Checkpoint,
+                HasStandbySignal: UnixFileSystem.Exists(Path.Combine(path, StandbySignal)),
+                HasBackupLabel: UnixFileSystem.Exists(Path.Combine(path, BackupLabel)),
+                IsUnfinished: creationMarker.Exists,
+                UnixFileSystem.GetIdentity(path)
+            )
+            {
+                IsDamaged = rewindMarker.Exists,
+                CopyId = UnixFileSystem.GetPersistentId(Path.Combine(path, PgControlFile.RelativePath)),
+            };
+        }
+        catch (ControlFileException e)
+        {
+            return new DataDirectory.Foreign(e.Message);
+        }
+    }
+
+    private DataDirectory ReadWithoutControlFile(string path)
+    {
+        // If the creation marker exists, the agent began to create the directory, but the control file has not been
+        // written. The directory counts as empty: it contains no usable data, and the next creation clears it.
+        if (creationMarker.Exists)
+        {
+            return new DataDirectory.Empty();
+        }
+
+        var visibleNames = Directory
+            .EnumerateFileSystemEntries(path)
+            .Select(entry => Path.GetFileName(entry)!)
+            .Where(name => !name.StartsWith('.') && name != "lost+found")
+            .Take(5)
+            .ToList();
+        return visibleNames.Count == 0
+            ? new DataDirectory.Empty()
+            : new DataDirectory.Foreign(
+                $"{path} has no {PgControlFile.RelativePath} but is not empty: {string.Join(", ", visibleNames)}"
+            );
+    }
+}

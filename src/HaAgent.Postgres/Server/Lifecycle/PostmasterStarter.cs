@@ -1,0 +1,400 @@
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Platform.FileSystem;
+using HaAgent.Platform.Processes;
+using HaAgent.Postgres.Configuration.Files;
+using HaAgent.Postgres.Configuration.Reconfiguration;
+using HaAgent.Postgres.Configuration.Settings;
+using HaAgent.Postgres.Connections.Libpq;
+using HaAgent.Postgres.Connections.Sql;
+using HaAgent.Postgres.Provisioning.Directories;
+using HaAgent.Postgres.Server.Control;
+using HaAgent.Postgres.Server.Monitoring;
+using HaAgent.Postgres.Server.Processes;
+using HaAgent.Postgres.Wal.Archiving;
+using HaAgent.Postgres.Wal.Files;
+using Npgsql;
+
+namespace HaAgent.Postgres.Server.Lifecycle;
+
+/// <summary>Starts the postmaster and waits until it is ready.</summary>
+internal sealed class PostmasterStarter(
+    ServerContext context,
+    ServerMonitor monitor,
+    ParameterCatalogCache catalogs,
+    FilePlanner planner
+)
+{
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>Starts the server unless it is already running, and waits until it is ready.</summary>
+    /// <param name="spawnDeadline">The latest time at which the postmaster may be spawned.</param>
+    /// <param name="timeout">How long to wait for the server to become ready.</param>
+    public async Task<StartResult> RunAsync(
+        StartPlan plan,
+        Instant spawnDeadline,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            var killCount = context.Postmaster.KillCount;
+            var readyDeadline = context.Now + timeout;
+            var isStopped = await VerifyStoppedAsync(cancellationToken);
+            if (context.Postmaster.Process is ServerProcess.SingleUser singleUser)
+            {
+                return Failed($"a single-user server (pid {singleUser.Pid}) holds the data directory");
+            }
+
+            if (context.Postmaster.Process is ServerProcess.Unknown)
+            {
+                return Failed(ServerMonitor.UnidentifiedServer);
+            }
+
+            if (context.Postmaster.Process is ServerProcess.Running)
+            {
+                return await WaitUntilReadyAsync(readyDeadline, staleFile: null, () => "", cancellationToken);
+            }
+
+            // PostgreSQL would take the lock file of a server in other namespaces for a stale one.
+            if (!isStopped)
+            {
+                return Failed(
+                    $"port {context.Options.Port} is in use, possibly by the server that wrote postmaster.pid. Stop the process that uses it"
+                );
+            }
+
+            await context.PgCtl.EndLastRequestAsync();
+            context.Configuration.RefreshBinDirectory();
+            return await StartAsync(plan, spawnDeadline, readyDeadline, killCount, cancellationToken);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
+        {
+            return Failed(e.Message);
+        }
+    }
+
+    /// <summary>Updates the cached state of the process, and returns whether there is no server.</summary>
+    private async Task<bool> VerifyStoppedAsync(CancellationToken cancellationToken)
+    {
+        // The exit of initdb can be reported before that of its last backend.
+        if (context.Postmaster.Process is ServerProcess.SingleUser)
+        {
+            await TaskWait.WaitForAnyAsync(context.Clock, ProbeTimeout, cancellationToken, context.Postmaster.Exited);
+        }
+
+        var isStopped = context.VerifyStopped();
+        if (isStopped || context.Postmaster.Process is ServerProcess.Running)
+        {
+            return isStopped;
+        }
+
+        await monitor.PollAsync().WaitAsync(cancellationToken);
+        return context.VerifyStopped();
+    }
+
+    private async Task<StartResult> StartAsync(
+        StartPlan plan,
+        Instant spawnDeadline,
+        Instant readyDeadline,
+        int killCount,
+        CancellationToken cancellationToken
+    )
+    {
+        if (await context.Binary.GetInfoAsync(cancellationToken) is not { } binary)
+        {
+            return Failed(
+                $"{context.Configuration.GetToolPath("postgres")} --version printed no version. Check postgresql.bin_dir"
+            );
+        }
+
+        if (ValidateDataDirectory() is { } problem)
+        {
+            return Failed(problem);
+        }
+
+        var source = WalSource.FromUpstream(plan.Follow);
+        var catalog = await catalogs.GetForInstalledBinaryAsync(cancellationToken);
+        var filePlan = await BuildPlanAsync();
+        var role = plan.AsPrimary ? "as primary" : "in recovery";
+        PgLog.Starting(context.PostmasterLog, binary.Version, context.DataDirectory, role);
+        var identity = UnixFileSystem.GetIdentity(context.DataDirectory);
+        if (plan.ExpectedDirectory.IsKnown && identity != plan.ExpectedDirectory)
+        {
+            return Failed(
+                $"{context.DataDirectory} is not the directory that PostgreSQL ran from: another one has been mounted or copied there"
+            );
+        }
+
+        PrepareSyncStandbyNames(plan);
+        var firstResult = await LaunchWithAsync(filePlan);
+        var result = firstResult;
+        while (result.Outcome == StartOutcome.Failed && await PlanRetryAsync(filePlan, BuildPlanAsync) is { } retryPlan)
+        {
+            filePlan = retryPlan;
+            result = await LaunchWithAsync(filePlan);
+        }
+
+        if (result.Outcome == StartOutcome.Running)
+        {
+            context.Fallback.RecordStart(
+                filePlan.FallbackArguments.Length > 0 ? firstResult.Detail : null,
+                context.Warn
+            );
+            if (filePlan.KeepsHba)
+            {
+                PgLog.StartedWithLastHba(context.Log, firstResult.Detail);
+            }
+
+            await RecordSuccessfulStartAsync(cancellationToken);
+        }
+        else if (result.Outcome == StartOutcome.Failed)
+        {
+            PgLog.StartFailed(context.PostmasterLog, result.Detail);
+        }
+
+        return result;
+
+        Task<StartResult> LaunchWithAsync(FilePlan files) =>
+            LaunchAsync(files, plan.Timelines, spawnDeadline, readyDeadline, killCount, cancellationToken);
+
+        async Task<FilePlan> BuildPlanAsync() =>
+            AdaptToStart(
+                await planner.BuildPlanAsync(binary, catalog, plan.AsPrimary, source, cancellationToken),
+                plan
+            );
+    }
+
+    private static FilePlan AdaptToStart(FilePlan files, StartPlan plan) =>
+        files with
+        {
+            Parameters = plan.SkipsRecoveryCommands ? files.Parameters.WithoutRecoveryCommands() : files.Parameters,
+            IsNewCluster = plan.Timelines.IsNewCluster,
+        };
+
+    /// <summary>
+    /// Returns why a server must not be started from the data directory, or null if the start is safe.
+    /// </summary>
+    private string? ValidateDataDirectory()
+    {
+        if (context.RewindMarker.Exists)
+        {
+            return $"a rewind or a removal of {context.DataDirectory} was interrupted "
+                + $"({context.RewindMarker.Location}). The member must be reinitialized";
+        }
+
+        foreach (var linked in LinkedDirectory.FindAll(context.DataDirectory))
+        {
+            if (linked.FindOtherServer(context.DataDirectory) is { } otherDataDirectory)
+            {
+                return $"{linked.Link} points to {linked.Target}, which the server in {otherDataDirectory} also uses. "
+                    + "A manually copied data directory needs its own WAL and tablespace directories";
+            }
+        }
+
+        return context.Layout.ValidateForStart(context.Configuration)?.Text;
+    }
+
+    private void PrepareSyncStandbyNames(StartPlan plan)
+    {
+        if (!plan.AsPrimary)
+        {
+            // A standby has no commits of its own, but the first commits after a promotion must wait for a synchronous
+            // standby. The placeholder makes them wait until the agent sets the real names.
+            context.SyncStandbyNames.Set(SyncStandbyNamesSyntax.Placeholder);
+        }
+        else if (plan.SyncStandbyNames is { } names)
+        {
+            context.SyncStandbyNames.Set(names);
+            context.SyncStandbyNames.RemoveConflictingAlterSystemValue(names, context.Warn);
+        }
+    }
+
+    /// <summary>Returns the plan for another attempt after a failed start, or null if a retry would not help.</summary>
+    private async Task<FilePlan?> PlanRetryAsync(FilePlan failedPlan, Func<Task<FilePlan>> buildPlan)
+    {
+        // The failure may be due to an invalid pg_hba.conf. The agent cannot always detect that, because the error
+        // might appear only in PostgreSQL's own log files. So if the rules have changed since the last successful
+        // start, retry with the old rules.
+        if (!failedPlan.KeepsHba && context.Backups.RestoreHba())
+        {
+            return failedPlan with { KeepsHba = true };
+        }
+
+        // A standby shuts down if the WAL shows that its primary has higher limits, such as max_connections. The
+        // control file then contains those limits, so a new plan raises the standby's values. Retry only if that
+        // changed the command line.
+        var next = failedPlan.IsPrimary ? failedPlan : await buildPlan() with { KeepsHba = failedPlan.KeepsHba };
+        if (!next.Parameters.BuildCommandLine().SequenceEqual(failedPlan.Parameters.BuildCommandLine()))
+        {
+            return next;
+        }
+
+        return failedPlan.FallbackArguments is [] && context.Fallback.ReadArguments() is [_, ..] previous
+            ? failedPlan with
+            {
+                FallbackArguments = previous,
+            }
+            : null;
+    }
+
+    private async Task<StartResult> LaunchAsync(
+        FilePlan plan,
+        OwnTimelines timelines,
+        Instant spawnDeadline,
+        Instant readyDeadline,
+        int killCount,
+        CancellationToken cancellationToken
+    )
+    {
+        foreach (var name in plan.Parameters.DeferredValues.Keys)
+        {
+            PgLog.ParameterRaised(context.Log, name, plan.Parameters.Values[name]);
+        }
+
+        // Do not keep the passwords that pg_rewind has used since the last start.
+        context.WrittenFiles.Contents.Clear();
+        context.Files.Write(plan, context.Warn);
+        // The files now match the configuration. Count this as the first comparison, so that the next configuration
+        // check does not log that there is nothing to reload.
+        _ = context.TryRecordFirstComparison();
+        StatsTempDirectory.Prepare(
+            context.Files.GetConfPath(plan.Configuration),
+            context.DataDirectory,
+            plan.Version,
+            context.Warn
+        );
+        context.Files.WriteSignalFiles(plan.IsPrimary);
+        if (!plan.IsPrimary)
+        {
+            var archive = new ArchivedTimelines(context);
+            archive.RemoveForeign(timelines);
+            await archive.RestoreAsync(timelines, cancellationToken);
+        }
+
+        TimelinePlaceholders.RemoveUnused(context.DataDirectory);
+        SocketLocks.PrepareForStart(
+            plan.Parameters.Values.GetValueOrDefault(SocketDirectories.Parameter),
+            context.Options.Port,
+            context.Options
+        );
+        var environment = context.PrepareServerEnvironment();
+        environment[Postmaster.MarkerVariable] = context.DataDirectory;
+        if (Environment.GetEnvironmentVariable("PG_MALLOC_ARENA_MAX") is { Length: > 0 } arenas)
+        {
+            environment["MALLOC_ARENA_MAX"] = arenas;
+        }
+
+        var staleFile = PostmasterPidFile.TryRead(context.DataDirectory);
+        var log = LogTail.Begin(context.Options.PostmasterLog);
+        List<string> commandLine =
+        [
+            plan.Configuration.GetToolPath("postgres"),
+            .. context.Files.BuildCommandLine(plan),
+        ];
+        var setsid = SystemPrograms.Find("setsid")
+            ?? throw new IOException("setsid (package util-linux) was not found in $PATH, /usr/bin or /bin");
+        cancellationToken.ThrowIfCancellationRequested();
+        if (WriteDeadline.HasPassed(context.Clock, spawnDeadline))
+        {
+            return new StartResult(StartOutcome.DeadlinePassed, "the deadline for the start had passed");
+        }
+
+        if (!Spawn(setsid, commandLine, environment))
+        {
+            return Failed($"the server exited immediately: {log.Read()}");
+        }
+
+        if (context.Postmaster.KillCount != killCount)
+        {
+            // Fencing began during this start, and may have searched for processes before the postmaster existed. Kill
+            // the new postmaster, which fencing may have missed.
+            context.Postmaster.Kill();
+            return new StartResult(StartOutcome.DeadlinePassed, "the node was fenced during the start");
+        }
+
+        return await WaitUntilReadyAsync(readyDeadline, staleFile, log.Read, cancellationToken);
+    }
+
+    /// <summary>Spawns the postmaster and tracks it.</summary>
+    /// <returns>
+    /// False if the postmaster exited before it could be tracked, or if another server is already tracked.
+    /// </returns>
+    private bool Spawn(string setsid, List<string> commandLine, Dictionary<string, string> environment)
+    {
+        lock (context.SpawnGate)
+        {
+            var log = context.Options.PostmasterLog;
+            var process = DetachedProcess.Start(setsid, commandLine, environment, log, context.Events);
+            return process is not null && context.Postmaster.AdoptStarted(process);
+        }
+    }
+
+    /// <summary>
+    /// Waits until the PID file reports that the server is ready, or until the postmaster exits. Does not connect to
+    /// the server.
+    /// </summary>
+    /// <param name="staleFile">The file from before the start. After a reboot, it can name the new PID.</param>
+    private async Task<StartResult> WaitUntilReadyAsync(
+        Instant readyDeadline,
+        PostmasterPidFile? staleFile,
+        Func<string> readLog,
+        CancellationToken cancellationToken
+    )
+    {
+        using var watch = FileWatch.TryCreate(context.DataDirectory, context.Events);
+        while (true)
+        {
+            var changed = watch?.Changed;
+            var exited = context.Postmaster.Exited;
+            if (context.Postmaster.Process is not ServerProcess.Running running)
+            {
+                return Failed($"the server exited during startup: {readLog()}");
+            }
+
+            if (
+                PostmasterPidFile.TryRead(context.DataDirectory)
+                    is { Status: PostmasterStatus.Ready or PostmasterStatus.Standby } file
+                && file.Pid == running.Pid
+                && file != staleFile
+            )
+            {
+                return new StartResult(StartOutcome.Running, "");
+            }
+
+            var remaining = readyDeadline - context.Now;
+            if (remaining <= TimeSpan.Zero)
+            {
+                return new StartResult(StartOutcome.StillStarting, "the server is still starting up");
+            }
+
+            await FileWatch.WaitAsync(changed, exited, remaining, context.Clock, cancellationToken);
+        }
+    }
+
+    /// <summary>
+    /// Notes in the creation marker, if there is one, that the server has accepted connections. Then refreshes
+    /// <see cref="ReadingCache.Latest"/>, caches the server's parameter catalog, and backs up the configuration files
+    /// that the server accepted.
+    /// </summary>
+    private async Task RecordSuccessfulStartAsync(CancellationToken cancellationToken)
+    {
+        context.CreationMarker.RecordAcceptedConnections();
+        await monitor.ProbeAsync(context.Now + ProbeTimeout, cancellationToken);
+        monitor.RequestPoll();
+        try
+        {
+            await using var session = await context.ConnectAsync(ProbeTimeout, cancellationToken);
+            await catalogs.GetForRunningServerAsync(session);
+            await new ReloadReporter(session, context).BackUpAcceptedFilesAsync();
+        }
+        catch (Exception e) when (e is NpgsqlException or TimeoutException)
+        {
+            PgLog.StepFailed(context.Log, "reading the settings of the started server", SqlErrors.Describe(e));
+        }
+    }
+
+    private static StartResult Failed(string detail) => new(StartOutcome.Failed, detail);
+}

@@ -1,0 +1,84 @@
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Postgres.Server.Monitoring;
+using HaAgent.Postgres.Wal.Files;
+
+namespace HaAgent.Postgres.Server.Lifecycle;
+
+/// <summary>Reads the last WAL of a crashed primary, and makes a running standby replay such WAL.</summary>
+/// <remarks>
+/// A standby that cannot stream looks for WAL in <c>pg_wal</c>. See "Standby Server Operation" in the PostgreSQL
+/// manual.
+/// </remarks>
+internal sealed class WalChunkExchange(ServerContext context, ServerMonitor monitor, ServerWaiter waiter)
+{
+    private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>A standby that needs longer than this is still replaying earlier WAL, and needs no wake-up.</summary>
+    private static readonly TimeSpan ReplayTimeout = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan ReplayPollInterval = TimeSpan.FromMilliseconds(5);
+
+    public async Task<WalChunk?> ReadAsync(WalPosition start, Lsn finalLsn)
+    {
+        if (context.Readings.Latest is not { IsRunning: false, Directory: DataDirectory.Initialized directory })
+        {
+            return null;
+        }
+
+        try
+        {
+            return await context.Disk.RunAsync(
+                () => WalChunkFiles.Read(context.DataDirectory, directory.SystemIdentifier, start, finalLsn),
+                DiskTimeout
+            );
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or TimeoutException)
+        {
+            PgLog.StepFailed(context.Log, "reading WAL for a standby", e.Message);
+            return null;
+        }
+    }
+
+    public Task<StepResult> AppendAsync(WalChunk chunk, CancellationToken cancellationToken) =>
+        StepRunner.RunAsync(context, $"receiving WAL up to {chunk.End}", logOnlyFailure: !chunk.IsLast, async () =>
+        {
+            await context.Disk.RunAsync(() => Append(chunk), DiskTimeout);
+            if (chunk.IsLast)
+            {
+                await WakeUntilReplayedAsync(chunk.End, cancellationToken);
+            }
+
+            return null;
+        });
+
+    private bool Append(WalChunk chunk)
+    {
+        // Check on the disk thread, because a request may have been queued there for a long time.
+        if (
+            context.Readings.Latest
+            is not { IsRunning: true, InRecovery: true, Directory: DataDirectory.Initialized directory }
+        )
+        {
+            throw new IOException("PostgreSQL is not running as a standby");
+        }
+
+        var archivesOnStandby = context.Configuration.ArchiveMode == "always";
+        WalChunkFiles.Append(context.DataDirectory, directory.SystemIdentifier, chunk, archivesOnStandby);
+        return true;
+    }
+
+    private async Task WakeUntilReplayedAsync(Lsn end, CancellationToken cancellationToken)
+    {
+        // One signal is not enough: the startup process may consume it while it waits for a connection attempt.
+        var deadline = context.Now + ReplayTimeout;
+        do
+        {
+            waiter.WakeStartupProcess();
+            await Task.Delay(ReplayPollInterval, context.Clock, cancellationToken);
+        } while (
+            context.Now < deadline
+            && (await monitor.ProbeAsync(context.Now + DiskTimeout, cancellationToken)).Sql is SqlReading.Answered sql
+            && sql.Position < end
+        );
+    }
+}

@@ -1,0 +1,89 @@
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
+using HaAgent.Postgres.Connections.Sql;
+using Npgsql;
+
+namespace HaAgent.Postgres.Server.Monitoring;
+
+/// <summary>Runs a step of a job, logs its outcome, and converts expected exceptions to a failed result.</summary>
+internal static class StepRunner
+{
+    /// <summary>Runs the step and logs its outcome.</summary>
+    /// <param name="body">Returns an error message, or null on success.</param>
+    public static Task<StepResult> RunAsync(ServerContext context, string step, Func<Task<string?>> body) =>
+        RunAsync(context, step, logOnlyFailure: false, body);
+
+    /// <summary>Runs the step and logs its outcome.</summary>
+    /// <param name="logOnlyFailure">True to omit the log message for a successful step.</param>
+    /// <param name="body">Returns an error message, or null on success.</param>
+    public static Task<StepResult> RunAsync(
+        ServerContext context,
+        string step,
+        bool logOnlyFailure,
+        Func<Task<string?>> body
+    ) => RunAsync(context, step, logOnlyFailure, needsServer: false, body);
+
+    /// <summary>Runs a step that sends SQL to the local server, and is expected to fail during a shutdown.</summary>
+    public static Task<StepResult> RunSqlAsync(
+        ServerContext context,
+        string step,
+        bool logOnlyFailure,
+        Func<Task<string?>> body
+    ) => RunAsync(context, step, logOnlyFailure, needsServer: true, body);
+
+    private static async Task<StepResult> RunAsync(
+        ServerContext context,
+        string step,
+        bool logOnlyFailure,
+        bool needsServer,
+        Func<Task<string?>> body
+    )
+    {
+        var startedAt = context.Now;
+        var problem = await TryAsync(body);
+        var duration = Instant.Now(context.Clock) - startedAt;
+        if (problem is null)
+        {
+            if (!logOnlyFailure)
+            {
+                PgLog.StepDone(context.Log, step, duration.TotalSeconds);
+            }
+
+            return StepResult.Ok(duration);
+        }
+
+        if (needsServer && context.Postmaster.IsStopRequested)
+        {
+            PgLog.StepInterrupted(context.Log, step, problem);
+            return StepResult.Failed(problem, duration) with { IsInterrupted = true };
+        }
+
+        PgLog.StepFailed(context.Log, step, problem);
+        return StepResult.Failed(problem, duration);
+    }
+
+    /// <summary>Runs <paramref name="body"/> without logging.</summary>
+    /// <returns>The error message from the body or from an expected exception, or null on success.</returns>
+    public static async Task<string?> TryAsync(Func<Task<string?>> body)
+    {
+        try
+        {
+            return await body();
+        }
+        catch (StalledException e)
+        {
+            return e.Message;
+        }
+        catch (Exception e)
+            when (e
+                    is NpgsqlException
+                        or IOException
+                        or UnauthorizedAccessException
+                        or TimeoutException
+                        or FormatException
+            )
+        {
+            return SqlErrors.Describe(e);
+        }
+    }
+}

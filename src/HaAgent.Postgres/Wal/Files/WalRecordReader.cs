@@ -1,0 +1,210 @@
+using System.Buffers.Binary;
+using System.Numerics;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Postgres.Wal.Files;
+
+/// <summary>A complete WAL record with a correct checksum.</summary>
+/// <param name="End">The LSN after the record and its padding. A segment switch ends with its segment.</param>
+internal sealed record WalRecord(Lsn Position, Lsn Previous, Lsn End, bool IsSwitch, bool IsShutdownCheckpoint)
+{
+    /// <summary>The time of a commit, or of either phase of a prepared transaction; otherwise null.</summary>
+    public DateTimeOffset? CommittedAt { get; init; }
+}
+
+/// <summary>Reads the records of one timeline. It blocks and throws like <see cref="WalPageReader"/>.</summary>
+/// <remarks>
+/// Byte offsets in <c>XLogRecord</c> (<c>access/xlogrecord.h</c>): xl_tot_len 0, xl_prev 8, xl_info 16, xl_rmid 17,
+/// xl_crc 20.
+/// </remarks>
+internal sealed class WalRecordReader(WalPageReader wal)
+{
+    private const int RecordHeaderSize = 24;
+    private const int ChecksumOffset = 20;
+    private const byte XlogResourceManager = 0;
+    private const byte XlogSwitch = 0x40;
+    private const byte XlogCheckpointShutdown = 0;
+
+    /// <summary>Limits the backward search for a complete record. A record can be a gigabyte long.</summary>
+    private const ulong MaxSearchBytes = 16 << 20;
+
+    private WalPage? _lastReadPage;
+
+    /// <summary>Opens a timeline, by default the highest. Returns null if the cluster has no WAL there.</summary>
+    /// <param name="systemIdentifier">Null to accept the WAL of any cluster.</param>
+    public static WalRecordReader? Open(string walDirectory, string? systemIdentifier, Timeline? timeline = null) =>
+        WalPageReader.FindLast(walDirectory, systemIdentifier) is { } last
+            ? new WalRecordReader(last with { Timeline = timeline ?? last.Timeline })
+            : null;
+
+    /// <summary>Searches backward for the last record that ends at or before an LSN; null if none is near.</summary>
+    public WalRecord? FindLast(Lsn limit)
+    {
+        var segment = wal with { Start = (limit.Value - 1) / wal.Size * wal.Size };
+        if (segment.FindLastPage() is not { } written)
+        {
+            return null;
+        }
+
+        var start = Math.Min(written.Start, limit.Value - 1);
+        WalRecord? last = null;
+        for (var distance = 0UL; last is null && distance <= MaxSearchBytes; distance += wal.PageSize)
+        {
+            if (GetPage(start - distance) is not { } page)
+            {
+                break;
+            }
+
+            var record = page.FirstRecord < page.End ? Read(new Lsn(page.FirstRecord)) : null;
+            while (record is not null && record.End <= limit)
+            {
+                (last, record) = (record, ReadNext(record));
+            }
+        }
+
+        return last;
+    }
+
+    /// <summary>Returns the first record that begins on the page of an LSN or later; null if there is none.</summary>
+    public WalRecord? FindFirst(Lsn start)
+    {
+        var page = GetPage(start.Value);
+        while (page is not null && page.FirstRecord >= page.End)
+        {
+            page = GetPage(page.End);
+        }
+
+        return page is null ? null : Read(new Lsn(page.FirstRecord));
+    }
+
+    /// <summary>Returns the following record, or null. Stale records of a recycled segment do not count.</summary>
+    public WalRecord? ReadNext(WalRecord record) =>
+        Read(record.End) is { } next && next.Previous == record.Position ? next : null;
+
+    /// <summary>Returns the record at an LSN, or null if it is incomplete or invalid.</summary>
+    public WalRecord? Read(Lsn position)
+    {
+        if (GetPage(position.Value) is not { } page || (position.Value == page.Start && page.ContinuesRecord))
+        {
+            return null;
+        }
+
+        // Records are aligned to 8 bytes, so the length is always on the first page.
+        var start = Math.Max(position.Value, page.DataStart);
+        var length = BinaryPrimitives.ReadUInt32LittleEndian(page.SliceFrom(start));
+        if (length < RecordHeaderSize || ReadBytes(page, start, length) is not var (bytes, end))
+        {
+            return null;
+        }
+
+        int? kind = bytes[17] == XlogResourceManager ? bytes[16] & 0xF0 : null;
+        var previous = new Lsn(BinaryPrimitives.ReadUInt64LittleEndian(bytes.AsSpan(8)));
+        var next = new Lsn(kind == XlogSwitch ? (end + wal.Size - 1) / wal.Size * wal.Size : WalPage.Align(end));
+        return HasValidChecksum(bytes)
+            ? new WalRecord(new Lsn(start), previous, next, kind == XlogSwitch, kind == XlogCheckpointShutdown)
+            {
+                CommittedAt = ReadCommitTime(bytes),
+            }
+            : null;
+    }
+
+    /// <summary>
+    /// Returns the start of the first missing page of the record at an LSN, or null unless a record begins there whose
+    /// remaining pages are missing.
+    /// </summary>
+    public Lsn? FindMissingPage(Lsn position)
+    {
+        if (GetPage(position.Value) is not { } page)
+        {
+            return null;
+        }
+
+        var data = page.SliceFrom(Math.Max(position.Value, page.DataStart));
+        var remaining = BinaryPrimitives.ReadUInt32LittleEndian(data) - (long)data.Length;
+        while (remaining > 0)
+        {
+            if (GetPage(page.End) is not { } next || next.ContinuedLength != remaining)
+            {
+                return new Lsn(page.End);
+            }
+
+            page = next;
+            remaining -= page.SliceFrom(page.DataStart).Length;
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns the bytes of a record and the LSN after them, or null if a page of it is missing.</summary>
+    private (byte[] Record, ulong End)? ReadBytes(WalPage page, ulong position, uint length)
+    {
+        using var record = new MemoryStream();
+        while (true)
+        {
+            var data = page.SliceFrom(position);
+            var count = (int)Math.Min(data.Length, length - record.Length);
+            record.Write(data[..count]);
+            if (record.Length == length)
+            {
+                return (record.ToArray(), position + (ulong)count);
+            }
+
+            if (GetPage(page.End) is not { } next || next.ContinuedLength != length - record.Length)
+            {
+                return null;
+            }
+
+            (page, position) = (next, next.DataStart);
+        }
+    }
+
+    private WalPage? GetPage(ulong lsn)
+    {
+        var start = lsn - (lsn % wal.PageSize);
+        return _lastReadPage = _lastReadPage?.Start == start ? _lastReadPage : wal.ReadPage(start);
+    }
+
+    /// <remarks>See <c>xl_xact_commit</c> and <c>xl_xact_prepare</c> in <c>access/xact.h</c>.</remarks>
+    private static DateTimeOffset? ReadCommitTime(ReadOnlySpan<byte> record)
+    {
+        const byte TransactionResourceManager = 1;
+        const int Commit = 0x00,
+            Prepare = 0x10,
+            CommitPrepared = 0x30,
+            AbortPrepared = 0x40;
+        const byte OriginHeader = 253,
+            ShortDataHeader = 255;
+        var kind = record[16] & 0x70;
+        if (
+            record[17] != TransactionResourceManager
+            || kind is not (Commit or Prepare or CommitPrepared or AbortPrepared)
+        )
+        {
+            return null;
+        }
+
+        // These records refer to no block. A replication origin and the length of the data precede the data.
+        var data = record[RecordHeaderSize..];
+        data = data[(data[0] == OriginHeader ? 3 : 0)..];
+        data = data[(data[0] == ShortDataHeader ? 2 : 5)..];
+        var microseconds = BinaryPrimitives.ReadInt64LittleEndian(data[(kind == Prepare ? 16 : 0)..]);
+        var postgresEpoch = new DateTimeOffset(2000, 1, 1, 0, 0, 0, TimeSpan.Zero);
+        return postgresEpoch + TimeSpan.FromMicroseconds(microseconds);
+    }
+
+    private static bool HasValidChecksum(ReadOnlySpan<byte> record)
+    {
+        var crc = UpdateChecksum(UpdateChecksum(uint.MaxValue, record[RecordHeaderSize..]), record[..ChecksumOffset]);
+        return ~crc == BinaryPrimitives.ReadUInt32LittleEndian(record[ChecksumOffset..]);
+    }
+
+    private static uint UpdateChecksum(uint crc, ReadOnlySpan<byte> bytes)
+    {
+        foreach (var value in bytes)
+        {
+            crc = BitOperations.Crc32C(crc, value);
+        }
+
+        return crc;
+    }
+}

@@ -1,6 +1,0 @@
-using HaAgent.Systemd;
-
-namespace HaAgent.Startup;
-
-/// <summary>The services that a startup check uses while it waits: the systemd status, the clock and the log.</summary>
-internal sealed record StartupContext(ServiceStatus Service, TimeProvider Clock, ILogger Logger);

@@ -1,0 +1,28 @@
+using HaAgent.Features.Health.Checks;
+using HaAgent.Model.Findings;
+
+namespace HaAgent.Features.Tests.Health.Checks;
+
+[Quick]
+public class ClientAddressChecksTests
+{
+    [Theory]
+    [InlineData("Connection refused", null, AnswerKind.AtRisk)]
+    [InlineData("Connection refused", "Connection refused", AnswerKind.No)]
+    [InlineData(ClientProbe.Closed, null, AnswerKind.No)]
+    [InlineData(null, ClientProbe.Closed, AnswerKind.AtRisk)]
+    [InlineData(null, null, AnswerKind.Yes)]
+    public void TriesTheAddressesAsLibpqDoes(string? firstError, string? secondError, AnswerKind expected)
+    {
+        var findings = ClientAddressChecks.Judge(
+            [Report(firstError), Report(secondError)],
+            FindingCatalog.ClientLogin,
+            "it works"
+        );
+
+        Assert.Equal(expected, Assessment.Create(findings, []).Answers[0].Answer);
+
+        static Finding? Report(string? error) =>
+            error is null ? null : FindingCatalog.ClientAddressDown.Critical("down", error, "", "");
+    }
+}

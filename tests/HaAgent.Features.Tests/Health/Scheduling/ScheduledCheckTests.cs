@@ -1,0 +1,67 @@
+using HaAgent.Features.Health.Scheduling;
+using HaAgent.Model.Findings;
+using HaAgent.Shared.Agents;
+using Microsoft.Extensions.Time.Testing;
+
+namespace HaAgent.Features.Tests.Health.Scheduling;
+
+[Quick]
+public class ScheduledCheckTests
+{
+    private readonly FakeTimeProvider _clock = FakeClocks.AtBoot();
+    private int _runs;
+
+    private CheckContext Context => new(NodeStatusBuilder.Primary(_clock), Options: null!);
+
+    [Theory]
+    [InlineData(false, false, 1)]
+    [InlineData(true, false, 3)] // One run confirms the fault.
+    [InlineData(false, true, 12)]
+    public async Task LimitsLogins_HoweverOftenClientsAskInAMinute(bool hasFault, bool keepsChanging, int expectedRuns)
+    {
+        var check = Create(() => hasFault ? [FindingCatalog.NotStreaming.Warning("", null, "", "")] : []);
+
+        for (var second = 0; second < 60; second++)
+        {
+            await check.RunIfDueAsync(Context, keepsChanging ? $"{second}" : "");
+            _clock.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.Equal(expectedRuns, _runs);
+    }
+
+    [Fact]
+    public async Task LeavesItsQuestionOpen_BeforeTheFirstRunAndWhenTheCheckThrows()
+    {
+        var check = Create(() => throw new InvalidOperationException("bug"));
+        Assert.Equal(Severity.Unknown, Assert.Single(check.GetFindings(Context)).Severity);
+
+        await check.RunAgainAsync(Context, "");
+
+        var gap = Assert.Single(check.GetFindings(Context));
+        Assert.Equal((Question.Restore, Severity.Unknown, "bug"), (gap.Question, gap.Severity, gap.Detail));
+    }
+
+    [Theory]
+    [InlineData(false, 1)]
+    [InlineData(true, 5)]
+    public async Task LogsInMoreOften_WhileAPersonWatches(bool isRead, int expectedRuns)
+    {
+        var check = Create(() => [], CheckSchedule.Login);
+
+        for (var second = 0; second < 50; second++)
+        {
+            await check.RunIfDueAsync(Context, "", isRead);
+            _clock.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.Equal(expectedRuns, _runs);
+    }
+
+    private ScheduledCheck Create(Func<IEnumerable<Finding>> find, CheckSchedule? schedule = null) =>
+        new(new NodeCheck("the archive", Question.Restore, schedule ?? CheckSchedule.Rare, _ =>
+            {
+                _runs++;
+                return Task.FromResult(find());
+            }), _clock);
+}

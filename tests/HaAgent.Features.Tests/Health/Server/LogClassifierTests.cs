@@ -1,0 +1,98 @@
+using HaAgent.Features.Health.Server;
+using HaAgent.Model.Values;
+
+namespace HaAgent.Features.Tests.Health.Server;
+
+public class LogClassifierTests
+{
+    private const string Login = "FATAL:  password authentication failed for user \"app\"";
+    private const string PrevLink = "LOG:  record with incorrect prev-link 0/3000060 at 0/4000028";
+
+    private static readonly LogCondition[] Healthy = [LogCondition.Once, LogCondition.Repeated];
+
+    private readonly LogClassifier _classifier = new(LogRule.Server);
+
+    [Theory]
+    [InlineData(Login, 4, "")]
+    [InlineData(Login, 5, "logins_refused")]
+    [InlineData("FATAL:  no pg_hba.conf entry for user \"postgres\", database \"app\"", 5, "logins_refused")]
+    [InlineData("FATAL:  no pg_hba.conf entry for user \"postgres\", database \"haagent_ping\"", 5, "")]
+    [InlineData("LOG:  server process (PID 7) was terminated by signal 9: Killed", 1, "server_crashed")]
+    [InlineData("ERROR:  duplicate key value violates unique constraint", 50, "")]
+    [InlineData("STATEMENT:  SELECT 'PANIC:  x'", 50, "")]
+    [InlineData("LOG:  statement: SELECT 'PANIC:  x'", 50, "")]
+    [InlineData("ERROR:  invalid input syntax for type integer: \"PANIC:  x\"", 50, "")]
+    [InlineData("FATAL:  invalid value for parameter \"replication\": \") was terminated by signal 9", 1, "")]
+    [InlineData("ERROR:  42501: permission denied for table t", 5, "queries_failing")]
+    [InlineData("LOG:  00000: statement: SELECT 'PANIC:  x'", 50, "")]
+    [InlineData("3/7,0,ERROR,42501,\"permission denied for table t\",,,,,,\"SELECT 'PANIC:  '\"", 5, "queries_failing")]
+    [InlineData("""{"error_severity":"ERROR","message":"could not open file \"base/5/9\""}""", 1, "data_corrupt")]
+    [InlineData(PrevLink, 50, "")]
+    [InlineData("LOG:  background worker \"apply\" (PID 7) exited with exit code 1", 5, "worker_failing")]
+    public void ClassifiesTheMessagesOfARunningServer(string message, int count, string expected)
+    {
+        Add(message, count, Healthy);
+
+        Assert.Equal(expected, GetIds(afterSeconds: 0));
+    }
+
+    [Fact]
+    public void EndsAFinding_WhenItsMessageStops()
+    {
+        Add(Login, 5, Healthy);
+
+        Assert.Equal(("logins_refused", ""), (GetIds(afterSeconds: 19), GetIds(afterSeconds: 20)));
+    }
+
+    [Fact]
+    public void AdvisesNoReinit_WhileTheReplicaCannotConnectOrStreamsAgain()
+    {
+        Add(PrevLink, 3, [LogCondition.NotStreaming]);
+        Assert.Equal("wal_mismatch", GetIds(afterSeconds: 0));
+
+        Add("FATAL:  could not connect to the primary server: timeout expired", 3, [LogCondition.NotStreaming]);
+        Assert.Equal("replication_failed", GetIds(afterSeconds: 0));
+
+        Add("", 0, Healthy);
+        Assert.Equal("", GetIds(afterSeconds: 0));
+    }
+
+    [Fact]
+    public void KeepsTheOutputOfArchiveCommand()
+    {
+        _classifier.Add(
+            [
+                "cp: No space left",
+                "   HINT: skip the check",
+                "P00   INFO: command end",
+                "[7] LOG:  archive command failed with exit code 1",
+                "[7] DETAIL:  secret",
+            ],
+            Healthy,
+            Instant.Zero
+        );
+
+        Assert.Equal("cp: No space left; LOG:  archive command failed with exit code 1", _classifier.ArchiveError);
+    }
+
+    [Fact]
+    public void ReportsOneMessageOfPgBouncerAboutFileDescriptors()
+    {
+        var classifier = new LogClassifier(LogRule.Pooler);
+        classifier.Add(["ERROR:  accept() failed: Too many open files"], [LogCondition.Repeated], Instant.Zero);
+
+        var finding = Assert.Single(classifier.GetFindings(new("demo", new("a")), Instant.Zero));
+        Assert.Contains("file descriptors", finding.Cause, StringComparison.Ordinal);
+    }
+
+    private void Add(string message, int count, LogCondition[] conditions) =>
+        _classifier.Add(Enumerable.Repeat($"2026-01-01 12:00:00 UTC [7] {message}", count), conditions, Instant.Zero);
+
+    private string GetIds(int afterSeconds) =>
+        string.Join(
+            ' ',
+            _classifier
+                .GetFindings(new("demo", new("a")), Instant.Zero + TimeSpan.FromSeconds(afterSeconds))
+                .Select(finding => finding.Id)
+        );
+}

@@ -1,0 +1,273 @@
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using HaAgent.Features.Health.Server;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Formats;
+using HaAgent.Shared.Servers;
+using HaAgent.Testing;
+using HaAgent.Testing.Postgres;
+using Npgsql;
+
+namespace HaAgent.Features.Tests.Health.Server;
+
+[Slow]
+public sealed class ServerCheckerTests : IAsyncLifetime
+{
+    private const string ReadOnly = "SET default_transaction_read_only";
+    private const string SwitchWal = "SELECT pg_logical_emit_message(false, '', '')::text, pg_switch_wal()::text";
+
+    private TestServer _server = null!;
+    private CheckedMember _member = null!;
+
+    public async ValueTask InitializeAsync()
+    {
+        _server = await TestServer.StartPrimaryAsync(
+            change: configuration =>
+            {
+                var parameters = configuration["postgresql"]!["parameters"]!;
+                parameters["archive_mode"] = "on";
+                parameters["work_mem"] = "8MB";
+                parameters["autovacuum_freeze_max_age"] = 100_000;
+            },
+            dynamicConfig: JsonNode
+                .Parse("""{"postgresql": {"parameters": {"max_connections": 25, "max_prepared_transactions": 1}}}""")!
+                .AsObject()
+        );
+        _member = new(new("demo", new("a")), _server.Server.Configuration, IsLeader: true);
+        await SetAsync("archive_command = 'test -f %p'");
+        await _server.ProbeAsync();
+    }
+
+    public ValueTask DisposeAsync() => _server?.DisposeAsync() ?? default;
+
+    [Fact]
+    public async Task AdvisedStatementsCureSettings()
+    {
+        await _server.QueryAsync("""CREATE ROLE "a'; b" LOGIN PASSWORD 'x'""");
+        await _server.QueryAsync("CREATE DATABASE shop");
+        (string Statement, string Expected)[] cases =
+        [
+            ($"ALTER SYSTEM {ReadOnly} = on", "Critical read_only: .*set by ALTER SYSTEM"),
+            ($"ALTER DATABASE postgres {ReadOnly} = yes", "Warning read_only_default: .*DATABASE postgres"),
+            ($"ALTER DATABASE shop {ReadOnly} = on", "Critical read_only: .*DATABASE shop"),
+            ($"ALTER ROLE ALL {ReadOnly} = 1", "Critical read_only: .*ROLE ALL"),
+            ($"ALTER ROLE \"a'; b\" IN DATABASE shop {ReadOnly} = on", "Warning read_only_default"),
+            ("ALTER ROLE \"a'; b\" CONNECTION LIMIT 0", "connection_limit: the role a'; b .*0 of 0"),
+            ("ALTER DATABASE shop CONNECTION LIMIT 0", "connection_limit: the database shop"),
+            ("ALTER DATABASE shop ALLOW_CONNECTIONS false", "shop accepts no connections"),
+            ("ALTER SYSTEM SET autovacuum = off", "autovacuum_off"),
+            ("ALTER SYSTEM SET full_page_writes = off", "durability_off: full_page_writes"),
+            ("ALTER SYSTEM SET work_mem = '9MB'", "parameter_overridden: the configured work_mem"),
+            ("ALTER SYSTEM SET shared_preload_libraries = 'plpgsql,pgoutput'", "missing: plpgsql,pgoutput in"),
+            ("ALTER SYSTEM SET shared_preload_libraries = plpgsql, typo, '$libdir/pgoutput'", "missing: typo in"),
+        ];
+        foreach (var (statement, expected) in cases)
+        {
+            await _server.QueryAsync($"{statement}; SELECT pg_reload_conf()");
+            await CureAsync(expected);
+        }
+
+        await _server.QueryAsync("ALTER ROLE \"a'; b\" VALID UNTIL '2020-01-01'");
+        await WaitForAsync("password_expired");
+
+        var fault = Assert.Single(await CheckAsync(), finding => finding.IsFault);
+        Assert.Equal("a restart is pending for shared_preload_libraries", fault.Cause);
+        await _server.QueryAsync("ALTER SYSTEM RESET shared_preload_libraries");
+        Assert.DoesNotContain(await CheckAsync(), finding => finding.IsFault);
+    }
+
+    [Fact]
+    public async Task ReportsTheReadOnlyDefaultInEffect_NotTheOneInTheFiles()
+    {
+        await SetAsync("default_transaction_read_only = on");
+        await WaitForAsync("Critical read_only");
+        await _server.QueryAsync("ALTER SYSTEM RESET default_transaction_read_only");
+        await CureAsync("Critical read_only");
+    }
+
+    [Fact]
+    public async Task ReportsDelayOnlyOnCandidates_AndErrorsInFiles()
+    {
+        _member = _member with { IsLeader = false };
+        await SetAsync("recovery_min_apply_delay = '1h'");
+        await WaitForAsync("delayed_candidate: recovery_min_apply_delay is 1h");
+        _member = _member with { NoFailover = true };
+        await AppendAsync("pg_hba.conf", "hostssl all all ::1/128 md5");
+        Assert.DoesNotContain(await CheckAsync(), finding => finding.IsFault);
+
+        await AppendAsync("pg_hba.conf", "host all all ::1/128 md6");
+        await AppendAsync("postgresql.auto.conf", "wal_buffers = lots");
+        await WaitForAsync("config_file_error: pg_hba.conf .*md6");
+        await WaitForAsync("config_file_error: postgresql.auto.conf .*wal_buffers");
+
+        Task AppendAsync(string file, string line) =>
+            File.AppendAllLinesAsync(
+                Path.Combine(_server.Options.DataDirectory, file),
+                [line],
+                TestServer.Cancellation
+            );
+    }
+
+    [Fact]
+    public async Task ReportsArchiverAndSlots()
+    {
+        await _server.QueryAsync("SELECT pg_create_physical_replication_slot('old', true)::text");
+        await _server.QueryAsync(string.Join(';', Enumerable.Repeat(SwitchWal, 11)));
+        await WaitForAsync("Ok .*the archive has all commits");
+        Assert.Equal("old", (await WaitForAsync("Warning slot_retains_wal: the inactive physical slot old")).Peer);
+        _member = _member with { OversizedSlot = "old" };
+        await WaitForAsync("Critical slot_fills_disk");
+        _member = _member with { OversizedSlot = null };
+        await SetAsync("max_slot_wal_keep_size = 0");
+        await _server.QueryAsync("CHECKPOINT");
+        await WaitForAsync("slot_lost");
+        await _server.QueryAsync("SELECT pg_create_physical_replication_slot('s' || generate_series(1, 9))::text");
+        await WaitForAsync("replication_limit: max_replication_slots .*10 of 10");
+
+        await SetAsync("archive_command = '/bin/true'");
+        await WaitForAsync("archive_off: archive_command discards");
+        await SetAsync("archive_command = ''");
+        await WaitForAsync("Warning archive_failing: .* is empty");
+        await SetAsync("archive_command = 'cd . && false'");
+        await _server.QueryAsync(SwitchWal);
+        await WaitForAsync("Critical archive_failing: archiving fails for 0000");
+    }
+
+    [Fact]
+    public async Task StatesTheAgeOfTheOldestCommitThatIsNotArchived()
+    {
+        await _server.QueryAsync($"{SwitchWal}; CHECKPOINT");
+        await WaitForAsync("the archive has all commits");
+
+        var commits = new UnarchivedCommits(Path.Join(_server.Options.DataDirectory, "pg_wal"));
+        var before = DateTimeOffset.UtcNow;
+        await _server.QueryAsync("CREATE TABLE first AS SELECT generate_series(1, 10000)");
+        var after = DateTimeOffset.UtcNow;
+        await _server.QueryAsync("CREATE TABLE second ()");
+        Assert.InRange(after - commits.GetAge(after)!.Value, before, after.AddTicks(-1));
+
+        await SetAsync("archive_command = 'false'");
+        await WaitForAsync("the commits of the last [0-9]+ s are not archived yet");
+        await _server.QueryAsync(SwitchWal);
+        await _server.QueryAsync("CREATE TABLE third ()");
+        Assert.Null(new UnarchivedCommits(Path.Join(_server.Options.DataDirectory, "pg_twophase")).GetAge(after));
+        Assert.InRange(after - commits.GetAge(after)!.Value, before, after.AddTicks(-1));
+    }
+
+    [Theory]
+    [InlineData(9, false, false)]
+    [InlineData(15, true, false)]
+    [InlineData(15, false, true)]
+    public void WarnsOfOldCommits_OnlyWithoutArchiveTimeout(int minutes, bool hasTimeout, bool warns)
+    {
+        var member = _member with { UnarchivedFor = TimeSpan.FromMinutes(minutes) };
+        var findings = StorageChecks.Archiver.Judge([true, "cp", null, 0L, 0.0, 1.0, false, hasTimeout], member);
+
+        var answer = Assessment.Create(findings.OfType<Finding>(), []).Answers[(int)Question.Restore];
+        Assert.Equal(warns ? AnswerKind.AtRisk : AnswerKind.Yes, answer.Answer);
+        Assert.Contains($"the commits of the last {minutes} min", answer.Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task ReportsARejectedSubnet_OnlyBehindAProxy()
+    {
+        string[] rules = ["host all all 10.9.0.0/16 reject", "host all all 0.0.0.0/0 reject"];
+        await File.AppendAllLinesAsync(
+            Path.Join(_server.Options.DataDirectory, "pg_hba.conf"),
+            rules,
+            TestServer.Cancellation
+        );
+        Assert.Null(await FindAsync("hba_bypassed"));
+
+        _member = _member with { HasProxies = true };
+        await WaitForAsync(@"hba_bypassed: .* line [0-9]+ \(10.9.0.0/255.255.0.0\)$");
+    }
+
+    [Fact]
+    public async Task NamesTheHeadOfALockQueue_AndWaitingCommits()
+    {
+        await _server.QueryAsync("CREATE TABLE t ()");
+        await using var source = _server.CreateDataSource();
+        await using var head = await source.OpenConnectionAsync(TestServer.Cancellation);
+        await using var read = new NpgsqlCommand("BEGIN; SELECT FROM t WHERE 'secret' <> ''", head);
+        await read.ExecuteNonQueryAsync(TestServer.Cancellation);
+        await SetAsync("synchronous_standby_names = 'gone'");
+        var waiting = Task.WhenAll(_server.QueryAsync("TRUNCATE t"), _server.QueryAsync("TRUNCATE t"));
+
+        await CureAsync($@"lock_queue: process {head.ProcessID} .*idle in transaction.* 2 waiting.* WHERE \.\.\.$");
+        await WaitForAsync("Critical commits_waiting: .*'gone'");
+        await SetAsync("synchronous_standby_names = ''");
+        await waiting;
+    }
+
+    [Fact]
+    public async Task ReportsExhaustedConnections_EvenWithoutItsSession()
+    {
+        await using var source = _server.CreateDataSource();
+        await using var hog = new ConnectionHog(source);
+        await CheckAsync();
+        await hog.TakeAllAsync(TestServer.Cancellation);
+        await Eventually.HoldsAsync(
+            "the probe works without its connection",
+            TestServer.WaitTimeout,
+            async () =>
+                (await _server.Server.ProbeAsync(TestServer.DeadlineIn(5), TestServer.Cancellation)).InRecovery
+                == false,
+            TestServer.Cancellation
+        );
+        await WaitForAsync("Critical connections_exhausted: .*25 of 22; user postgres has 25 that are idle");
+    }
+
+    [Fact]
+    public async Task ReportsWhatHoldsBackVacuum_AndAnArchiverThatHangs()
+    {
+        // The command ends with the archiver. Killing the server does not kill the commands that it has started.
+        await SetAsync("archive_command = 'tail --pid=$PPID --follow /dev/null'");
+        await using var source = _server.CreateDataSource();
+        await using var idle = await source.OpenConnectionAsync(TestServer.Cancellation);
+        await using var begin = new NpgsqlCommand("BEGIN; SELECT txid_current()", idle);
+        await begin.ExecuteNonQueryAsync(TestServer.Cancellation);
+        await _server.QueryAsync("BEGIN; PREPARE TRANSACTION 'lost'");
+        await _server.QueryAsync("DO $$BEGIN FOR i IN 0..300000 LOOP PERFORM txid_current(); COMMIT; END LOOP; END$$");
+        await _server.QueryAsync(SwitchWal);
+
+        await WaitForAsync($"xmin_horizon: process {idle.ProcessID} ");
+        await WaitForAsync("Warning wraparound");
+
+        // The remaining findings have a threshold of one minute.
+        await Task.Delay(TimeSpan.FromMinutes(1), TestServer.Cancellation);
+        await WaitForAsync("Critical archive_failing: archive_command hangs");
+        await WaitForAsync("prepared_transaction: .*'lost'");
+        await CureAsync($"idle_transaction: process {idle.ProcessID} ");
+    }
+
+    private Task<string?> SetAsync(string assignment) =>
+        _server.QueryAsync($"ALTER SYSTEM SET {assignment}; SELECT pg_reload_conf()");
+
+    private async Task<List<Finding>> CheckAsync()
+    {
+        var checker = new PostgresDoctor(_server.Server.Context).Checker;
+        List<Finding> findings =
+        [
+            .. await checker.CheckSessionsAsync(_member, countErrors: () => 0),
+            .. await checker.CheckActivityAsync(_member),
+            .. await checker.CheckFilesAsync(_member),
+        ];
+        Assert.Equal("", string.Join('\n', findings.Where(finding => finding.Severity == Severity.Unknown)));
+        return findings;
+    }
+
+    private async Task<Finding?> FindAsync(string pattern) =>
+        (await CheckAsync()).Find(finding => Regex.IsMatch($"{finding.Severity} {finding}", pattern));
+
+    private Task<Finding> WaitForAsync(string pattern) =>
+        Eventually.FindAsync($"a finding matches {pattern}", TestServer.WaitTimeout, () => FindAsync(pattern));
+
+    private async Task CureAsync(string pattern)
+    {
+        await _server.QueryAsync(ShellArguments.Split((await WaitForAsync(pattern)).Command!)[^1]);
+        await Eventually.HoldsAsync($"no finding matches {pattern}", TestServer.WaitTimeout, async () =>
+            await FindAsync(pattern) is null
+        );
+    }
+}

@@ -1,0 +1,94 @@
+using System.Text.Json.Nodes;
+using HaAgent.Postgres.Configuration.Preflight;
+using HaAgent.Postgres.Configuration.Settings;
+using HaAgent.Shared.Servers;
+using HaAgent.Testing;
+using HaAgent.Testing.Postgres;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.Postgres.Tests.Configuration.Preflight;
+
+public class PostgresPreflightTests
+{
+    [Fact]
+    public async Task FindsNoProblemsInValidSetup() => Assert.Empty(await CheckAsync(_ => { }));
+
+    [Fact]
+    public async Task ReportsEachMissingExecutable()
+    {
+        var empty = TestServer.CreateTempDirectory();
+        var problems = await CheckAsync(section => section["bin_dir"] = empty);
+
+        Assert.All((string[])["postgres", "initdb", "pg_controldata", "pg_basebackup"], executable =>
+            Assert.Contains($"postgresql.bin_dir = '{empty}': does not contain '{executable}' in '{empty}'.", problems)
+        );
+        Directory.Delete(empty);
+        Assert.Contains(await CheckAsync(section => section["bin_dir"] = empty), problem =>
+            problem.Contains("does not exist", StringComparison.Ordinal)
+        );
+    }
+
+    [Fact]
+    public async Task RejectsUnusableDataDirectory()
+    {
+        Assert.Contains(await CheckAsync(section => section["data_dir"] = "/etc"), problem =>
+            problem.Contains("belongs to user id 0", StringComparison.Ordinal)
+        );
+        Assert.Contains(await CheckAsync(section => section["data_dir"] = "/nowhere/data"), problem =>
+            problem.Contains("cannot be created: / is not writable", StringComparison.Ordinal)
+        );
+
+        var dataDirectory = TestServer.CreateTempDirectory();
+        await File.WriteAllTextAsync(Path.Combine(dataDirectory, "PG_VERSION"), "9.6\n", TestServer.Cancellation);
+        File.SetUnixFileMode(dataDirectory, (UnixFileMode)0b111_101_101);
+        Assert.Contains(await CheckAsync(section => section["data_dir"] = dataDirectory), problem =>
+            problem.Contains("has mode 755", StringComparison.Ordinal)
+        );
+        File.SetUnixFileMode(dataDirectory, (UnixFileMode)0b111_000_000);
+        Assert.Contains(await CheckAsync(section => section["data_dir"] = dataDirectory), problem =>
+            problem.Contains("contains a cluster of PostgreSQL 9", StringComparison.Ordinal)
+        );
+        Directory.Delete(dataDirectory, recursive: true);
+    }
+
+    [Fact]
+    public async Task AcceptsPortOfOwnRunningServer()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        Assert.Empty(await PostgresPreflight.CheckAsync(a.Options, [], TestServer.Clock, TestServer.Cancellation));
+    }
+
+    [Fact]
+    public async Task RejectsUnsupportedVersion()
+    {
+        var directory = TestServer.CreateTempDirectory();
+        foreach (var executable in (string[])["postgres", "initdb", "pg_controldata", "pg_basebackup"])
+        {
+            var path = Path.Combine(directory, executable);
+            TestExecutable.Write(path, "#!/bin/sh\necho 'postgres (PostgreSQL) 12.3'\n");
+        }
+
+        Assert.Contains(await CheckAsync(section => section["bin_dir"] = directory), problem =>
+            problem.Contains("contains PostgreSQL 12.3", StringComparison.Ordinal)
+        );
+        Directory.Delete(directory, recursive: true);
+    }
+
+    private static async Task<List<string>> CheckAsync(Action<JsonObject> change)
+    {
+        var directory = TestServer.CreateTempDirectory();
+        var section = new JsonObject
+        {
+            ["listen"] = $"127.0.0.1:{Ports.Lease()}",
+            ["data_dir"] = Path.Combine(directory, "data"),
+            ["pgpass"] = Path.Combine(directory, "pgpass"),
+            ["bin_dir"] = PostgresInstallation.BinDirectory,
+        };
+        change(section);
+        var options = PostgresOptions.Read(new JsonObject { ["postgresql"] = section }, "demo", "a");
+        var problems = await PostgresPreflight.CheckAsync(options, [], TestServer.Clock, TestServer.Cancellation);
+        Assert.Empty(Directory.EnumerateFileSystemEntries(directory));
+        Directory.Delete(directory, recursive: true);
+        return [.. problems.Select(problem => problem.Message)];
+    }
+}

@@ -1,0 +1,38 @@
+using HaAgent.Core.Node;
+using HaAgent.Model.Cluster;
+using HaAgent.Runtime.Housekeeping;
+using HaAgent.Shared.Nodes;
+
+namespace HaAgent.Runtime.Tests.Housekeeping;
+
+/// <summary>Tests when a new primary of a synchronous cluster without standbys requests its checkpoint.</summary>
+public class PromotionCheckpointTests
+{
+    private static readonly NodeIdentity Identity = new(new("a"), "demo", "postgres://a/postgres", "http://a", null);
+
+    [Theory]
+    [InlineData("b", 0.5, false)]
+    [InlineData("b", 2, true)]
+    [InlineData("", 2, false)]
+    [InlineData("", 4, true)]
+    public void IsDelayed_WhileItWouldBlockCommits(string standbyNames, double secondsSincePromotion, bool isDue)
+    {
+        var promotedAt = Given.Now - TimeSpan.FromSeconds(secondsSincePromotion);
+        NodeView view = Given
+            .Primary()
+            .WithSyncStandbys(0, "b")
+            .WithState(state => state.With(new() { PromoteCheckpoint = CheckpointState.Due }))
+            .WithState(state => state with { Server = state.Server with { PromotedAt = promotedAt } });
+        var sql = view.Sql()! with { SynchronousStandbyNames = standbyNames, WalSenders = [] };
+
+        var tasks = HousekeepingPlanner.GetDueTasks(
+            view with
+            {
+                Postgres = view.Postgres with { Sql = sql },
+            },
+            Identity
+        );
+
+        Assert.Equal(isDue, tasks.Any(task => task is HousekeepingTask.Checkpoint));
+    }
+}

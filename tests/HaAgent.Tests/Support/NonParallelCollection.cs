@@ -1,7 +1,0 @@
-namespace HaAgent.Tests.Support;
-
-/// <summary>
-/// Tests that measure time or interfere with other tests. They run one at a time, after all other tests.
-/// </summary>
-[CollectionDefinition(DisableParallelization = true)]
-public class NonParallelCollection;

@@ -1,0 +1,201 @@
+using System.Net.Sockets;
+using System.Text;
+using HaAgent.Configuration.Options;
+using HaAgent.Hosting.Rest;
+using HaAgent.Hosting.Rest.Endpoints;
+using HaAgent.Hosting.Rest.Http;
+using HaAgent.Model.Settings.Dynamic;
+using HaAgent.Runtime.Requests;
+using HaAgent.Runtime.Status;
+using HaAgent.Testing;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace HaAgent.Shared.Agents;
+
+/// <summary>Runs the REST API on a free loopback port, with fakes for its dependencies.</summary>
+internal sealed class TestApiServer : IAsyncDisposable
+{
+    private readonly RestApi _api;
+
+    private TestApiServer(
+        RestApi api,
+        StatusCache publishedStatus,
+        RestFakeDcs dcs,
+        ProbeOnlyPostgres postgres,
+        RequestQueue requestQueue
+    )
+    {
+        _api = api;
+        PublishedStatus = publishedStatus;
+        Dcs = dcs;
+        Postgres = postgres;
+        RequestQueue = requestQueue;
+    }
+
+    public static TimeProvider Clock => TimeProvider.System;
+
+    public RestApi Api => _api;
+    public StatusCache PublishedStatus { get; }
+    public RestFakeDcs Dcs { get; }
+    public ProbeOnlyPostgres Postgres { get; }
+    public RequestQueue RequestQueue { get; }
+    public int Port => _api.Addresses[0].Port;
+
+    /// <summary>The source address of the connections that this helper opens; null for loopback.</summary>
+    public System.Net.IPAddress? Source { get; set; }
+
+    public static RestApiOptions Options =>
+        new()
+        {
+            ListenHost = "127.0.0.1",
+            ListenPort = 0,
+            ConnectAddress = "127.0.0.1:0",
+        };
+
+    /// <summary>Starts the API.</summary>
+    /// <param name="status">
+    /// The initial published status; null simulates an agent that has not published one yet.
+    /// </param>
+    /// <param name="clock">The clock of the API; null uses the system clock.</param>
+    /// <param name="clientTimeout">How long a client may stall; null for the default.</param>
+    public static async Task<TestApiServer> StartAsync(
+        NodeStatus? status = null,
+        RestApiOptions? options = null,
+        ILoggerFactory? logs = null,
+        int logQueueLength = 0,
+        int logRecordsLost = 0,
+        TimeProvider? clock = null,
+        TimeSpan? clientTimeout = null,
+        IParameterCatalog? catalog = null,
+        Func<StatusCache, IRestEndpoints[]>? endpoints = null
+    )
+    {
+        var publishedStatus = new StatusCache();
+        if (status is not null)
+        {
+            publishedStatus.Publish(status);
+        }
+
+        var dcs = new RestFakeDcs { Cluster = status?.Cluster ?? NodeStatusBuilder.Cluster(NodeStatusBuilder.Self) };
+        var postgres = new ProbeOnlyPostgres(Clock);
+        var requestQueue = new RequestQueue(Clock);
+        var dependencies = CreateDependencies(logs ?? NullLoggerFactory.Instance) with
+        {
+            PublishedStatus = publishedStatus,
+            Dcs = dcs,
+            Postgres = postgres,
+            RequestQueue = requestQueue,
+            Clock = clock ?? Clock,
+            LogQueueLength = () => logQueueLength,
+            LogRecordsLost = () => logRecordsLost,
+            ClientTimeout = clientTimeout ?? HttpServerOptions.DefaultClientTimeout,
+            Catalog = () => catalog,
+            Endpoints = endpoints?.Invoke(publishedStatus) ?? [],
+        };
+        var api = await RestApi.StartAsync(dependencies, options ?? Options, TestContext.Current.CancellationToken);
+        return new TestApiServer(api, publishedStatus, dcs, postgres, requestQueue);
+    }
+
+    /// <summary>Creates the dependencies of an agent that has not published a status yet.</summary>
+    public static RestDependencies CreateDependencies(ILoggerFactory logs) =>
+        new()
+        {
+            Name = NodeStatusBuilder.Self,
+            Scope = "demo",
+            PublishedStatus = new StatusCache(),
+            Dcs = new RestFakeDcs(),
+            Postgres = new ProbeOnlyPostgres(Clock),
+            RequestQueue = new RequestQueue(Clock),
+            Clock = Clock,
+            LoggerFactory = logs,
+            LogQueueLength = () => 0,
+            LogRecordsLost = () => 0,
+        };
+
+    public ValueTask DisposeAsync() => _api.DisposeAsync();
+
+    /// <summary>Waits until a request is queued for the HA loop, and returns the oldest one.</summary>
+    public async Task<PendingRequest> WaitForPendingRequestAsync()
+    {
+        await Eventually.HoldsAsync(
+            "a request to be queued",
+            TimeSpan.FromSeconds(20),
+            () => RequestQueue.GetPending().Length > 0,
+            TestContext.Current.CancellationToken
+        );
+        return RequestQueue.GetPending()[0];
+    }
+
+    /// <summary>Sends the text unchanged, and reads until the server closes the connection.</summary>
+    public async Task<RawResponse> SendRawAsync(string request)
+    {
+        using var socket = await ConnectAsync();
+        await socket.SendAsync(Encoding.Latin1.GetBytes(request));
+        return await ReadToEndAsync(socket);
+    }
+
+    /// <summary>Sends a request with HTTP/1.0, the version that load balancers use by default.</summary>
+    public Task<RawResponse> SendAsync(string method, string target) =>
+        SendRawAsync($"{method} {target} HTTP/1.0\r\n\r\n");
+
+    public Task<RawResponse> SendBodyAsync(string method, string target, string body, string headers = "") =>
+        SendRawAsync(
+            $"{method} {target} HTTP/1.0\r\n{headers}Content-Length: {Encoding.UTF8.GetByteCount(body)}\r\n\r\n"
+                + Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(body))
+        );
+
+    public async Task<Socket> ConnectAsync()
+    {
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        if (Source is not null)
+        {
+            socket.Bind(new System.Net.IPEndPoint(Source, 0));
+        }
+
+        await socket.ConnectAsync("127.0.0.1", Port, TestContext.Current.CancellationToken);
+        return socket;
+    }
+
+    public static async Task<RawResponse> ReadToEndAsync(Socket socket)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
+        deadline.CancelAfter(TimeSpan.FromSeconds(40));
+        var all = new MemoryStream();
+        var buffer = new byte[65536];
+        while (true)
+        {
+            var read = await socket.ReceiveAsync(buffer, deadline.Token);
+            if (read == 0)
+            {
+                return RawResponse.Parse(Encoding.UTF8.GetString(all.ToArray()));
+            }
+
+            await all.WriteAsync(buffer.AsMemory(0, read), deadline.Token);
+        }
+    }
+}
+
+/// <summary>An HTTP response exactly as it was received.</summary>
+internal sealed record RawResponse(string StatusLine, int Code, IReadOnlyList<string> Headers, string Body)
+{
+    public static RawResponse Parse(string text)
+    {
+        var end = text.IndexOf("\r\n\r\n", StringComparison.Ordinal);
+        Assert.True(end > 0, $"not an HTTP response: '{text}'");
+        var lines = text[..end].Split("\r\n");
+        return new RawResponse(
+            lines[0],
+            int.Parse(lines[0].Split(' ')[1], System.Globalization.CultureInfo.InvariantCulture),
+            lines[1..],
+            text[(end + 4)..]
+        );
+    }
+
+    public IEnumerable<string> HeaderNames => Headers.Select(header => header.Split(':')[0]);
+
+    public string? Header(string name) =>
+        Headers
+            .FirstOrDefault(header => header.StartsWith(name + ": ", StringComparison.OrdinalIgnoreCase))
+            ?[(name.Length + 2)..];
+}
