@@ -8,6 +8,7 @@ using HaAgent.Model.Values;
 using HaAgent.Platform.FileSystem;
 using HaAgent.Platform.Linux;
 using HaAgent.Postgres.Configuration.Files;
+using HaAgent.Postgres.Configuration.Preflight;
 using HaAgent.Postgres.Configuration.Reconfiguration;
 using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Postgres.Connections.Libpq;
@@ -43,7 +44,7 @@ namespace HaAgent.Postgres;
 /// Disposing this object does not stop the server. The server keeps running, and the next agent process adopts it.
 /// </para>
 /// </remarks>
-public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
+public sealed class LocalPostgresServer : IPostgresServer, IConfigValidator, IRepairControl, IAsyncDisposable
 {
     private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(5);
 
@@ -138,7 +139,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
     public event Action? SourceArchiveDetected;
 
     /// <summary>The access of the optional features to the server.</summary>
-    internal ServerContext Context => _context;
+    internal ServerStorage Storage => _context;
 
     /// <summary>The current result of merging the local and the dynamic configuration.</summary>
     public PostgresEffectiveConfiguration Configuration => _context.Configuration;
@@ -381,6 +382,9 @@ public sealed class LocalPostgresServer : IPostgresServer, IAsyncDisposable
 
     /// <summary>For ten minutes, lets a rewind or a removal of the data discard WAL that cannot be saved.</summary>
     public void AllowWalLoss() => _context.WalSave.Waive();
+
+    public IEnumerable<string> FindNewLockouts(JsonObject proposed) =>
+        HbaCheck.FindNewLockouts(Configuration, proposed);
 
     public Task<RewindResult?> PrepareRewindAsync(CancellationToken cancellationToken) =>
         RunJobAndPollAsync(() => _rewind.PrepareAsync(cancellationToken));

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Dcs.Contracts;
-using HaAgent.Features.Health.Scheduling;
 using HaAgent.Hosting.AgentProcess;
 using HaAgent.Hosting.Events;
 using HaAgent.Hosting.Extensibility;
@@ -10,7 +9,6 @@ using HaAgent.Hosting.Logging;
 using HaAgent.Hosting.Options;
 using HaAgent.Hosting.Rest;
 using HaAgent.Hosting.Rest.Endpoints;
-using HaAgent.Hosting.Rest.Metrics;
 using HaAgent.Hosting.Rest.PeerClient;
 using HaAgent.Hosting.Rest.Status;
 using HaAgent.Hosting.Rest.WalTransfer;
@@ -20,13 +18,14 @@ using HaAgent.Hosting.Settings;
 using HaAgent.Hosting.Startup;
 using HaAgent.Hosting.Systemd;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
-using HaAgent.Operations;
 using HaAgent.Platform.Network;
 using HaAgent.Postgres;
 using HaAgent.Postgres.Configuration.Preflight;
 using HaAgent.Postgres.Configuration.Settings;
+using HaAgent.Postgres.Provisioning.Replicas;
 using HaAgent.Postgres.Server.Monitoring;
 using HaAgent.Postgres.Server.Persistence;
 using HaAgent.Registration;
@@ -36,7 +35,6 @@ using HaAgent.Runtime.Requests;
 using HaAgent.Runtime.Status;
 using HaAgent.Runtime.Threading;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 
 namespace HaAgent;
 
@@ -90,7 +88,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
 
     // ResolveServices sets these before a reload can occur.
     private RestService _rest = null!;
-    private List<FeatureService> _features = [];
+    private List<IReloadable> _reloadables = [];
 
     /// <summary>Reports the state of the agent to systemd.</summary>
     public ServiceStatus Status { get; }
@@ -173,7 +171,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _peers = new HttpPeerClient(Clock, log, options.Ctl);
         _scripts = new OperatorScripts(Clock, log.CreateLogger("HaAgent.Scripts"));
         _events = CreateEventRecorder();
-        _inPlaceRestart = new InPlaceRestart(options.Local, OperationRunner.FindRestartObstacle, _logger);
+        _inPlaceRestart = new InPlaceRestart(options.Local, _logger);
         HostLog.Starting(
             _logger,
             ProductVersion.Current,
@@ -191,33 +189,38 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     /// <summary>Registers the features, the REST API, and the components that they may use.</summary>
     public void AddServices(IServiceCollection services)
     {
-        var context = new FeatureContext
-        {
-            Identity = _identity,
-            Options = _options,
-            Settings = _settings,
-            Status = _publishedStatus,
-            Dcs = _dcs,
-            Postgres = _postgres,
-            Events = _events,
-            Clock = Clock,
-            Log = _log,
-        };
-        services.AddSingleton(context).AddSingleton(_requestQueue).AddSingleton(_guard).AddSingleton(_peers);
-        services.AddSingleton<IRestEndpoints>(new EventEndpoints(_events));
-        services.AddSingleton(CreateRestService);
+        // Register instances, because the container would dispose what a factory returns.
+        services.AddSingleton(_identity).AddSingleton(new ScopedMemberName(_identity.Scope, _identity.Name));
+        services.AddSingleton(_options).AddSingleton(_settings).AddSingleton<ISettingsSource>(_settings);
+        services.AddSingleton<TimeProvider>(Clock).AddSingleton(_log).AddSingleton<ILogStatistics>(_log);
+        services.AddSingleton(_publishedStatus).AddSingleton(_requestQueue);
+        services.AddSingleton<IDcs>(_dcs).AddSingleton(_guard).AddSingleton(_peers);
+        services.AddSingleton(_events).AddSingleton<IRequestJournal>(_events).AddSingleton(_events.Routing);
+        services.AddSingleton(_postgres).AddSingleton<IServerProbe>(_postgres).AddSingleton<IServerWal>(_postgres);
+        services.AddSingleton<IConfigValidator>(_postgres).AddSingleton<IRepairControl>(_postgres);
+        services.AddSingleton<ServerSettings>(_postgres.Storage).AddSingleton<ServerClient>(_postgres.Storage);
+
+        // The REST API has a clock of its own, because each client connection may have a timer.
+        services.AddSingleton(
+            new RestHostOptions(BoottimeTimeProvider.Instance) { ReleaseMemory = ProcessResources.ReleaseMemory }
+        );
+        services.AddSingleton<IRestEndpoints, EventEndpoints>();
+        services.AddSingleton(provider => new RestService(provider, _options.Rest, _settings.SetApiUrl));
 
         foreach (var feature in AgentFeatures.All)
         {
-            feature.AddServices(services, context);
+            feature.AddServices(services);
         }
     }
 
     /// <summary>Finds the services that a reload updates. Call it before <see cref="Reload"/> can be called.</summary>
     public void ResolveServices(IServiceProvider services)
     {
+        // The container disposes in the reverse order of creation, and the API must close before its endpoints.
+        _ = services.GetServices<IRestEndpoints>();
         _rest = services.GetRequiredService<RestService>();
-        _features = [.. services.GetServices<IHostedService>().OfType<FeatureService>()];
+        _reloadables = [.. services.GetServices<IReloadable>()];
+        _inPlaceRestart.FindOperationObstacle = services.GetService<RestartObstacle>();
     }
 
     /// <summary>Runs the startup checks and then the HA loop.</summary>
@@ -300,7 +303,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     {
         _log.Apply(reloaded.Log);
         _guard.Watchdog.ApplyOptions(reloaded.Watchdog);
-        _features.FindAll(feature => !feature.UsesCredentials).ForEach(feature => feature.Apply(reloaded));
+        _reloadables.FindAll(service => !service.UsesCredentials).ForEach(service => service.Apply(reloaded));
         await ApplyCredentialsAsync(reloaded);
     }
 
@@ -308,7 +311,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     {
         _peers.ApplyOptions(reloaded.Ctl);
         _events.ApplyOptions(reloaded.Events);
-        _features.FindAll(feature => feature.UsesCredentials).ForEach(feature => feature.Apply(reloaded));
+        _reloadables.FindAll(service => service.UsesCredentials).ForEach(service => service.Apply(reloaded));
 
         // These steps come last, because they can wait for DNS or for the DCS.
         await _rest.ApplyAsync(reloaded.Rest, _shutdown.Token);
@@ -404,36 +407,6 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         var file = EventJournalFile.GetDefaultLocation(_options.Postgres, Environment.GetEnvironmentVariable("HOME"));
         var site = new EventSite(_identity.Name, _identity.Scope, _options.Postgres.DataDirectory, file);
         return new EventRecorder(_options.Events, site, _peers.GetAsync, Clock, _log.CreateLogger("HaAgent.Events"));
-    }
-
-    private RestService CreateRestService(IServiceProvider services)
-    {
-        var metrics = services.GetServices<FeatureMetrics>().ToList();
-        var dependencies = new RestDependencies
-        {
-            Name = _identity.Name,
-            Scope = _identity.Scope,
-            PublishedStatus = _publishedStatus,
-            Dcs = _dcs,
-            Postgres = _postgres,
-            RequestQueue = _requestQueue,
-            AllowWalLoss = _postgres.AllowWalLoss,
-            CheckProgramsAsync = _postgres.CheckProgramsAsync,
-            NoteRequest = _events.NoteRequest,
-            RecordRequest = _events.RecordRequest,
-            Clock = BoottimeTimeProvider.Instance, // Each client connection may have a timer.
-            LoggerFactory = _log,
-            LogQueueLength = () => _log.QueueLength,
-            LogRecordsLost = () => _log.RecordsLost,
-            DcsRoundTrips = () => _dcs.RoundTrips,
-            Catalog = () => _postgres.Catalog,
-            FindLockouts = proposed => HbaCheck.FindNewLockouts(_postgres.Configuration, proposed),
-            GetFindingsAsync = services.GetRequiredService<CheckRunner>().GetPublicFindingsAsync,
-            Endpoints = [.. services.GetServices<IRestEndpoints>()],
-            Metrics = (writer, status) => metrics.ForEach(write => write(writer, status)),
-            ReleaseMemory = ProcessResources.ReleaseMemory,
-        };
-        return new RestService(dependencies, _options.Rest, _settings.SetApiUrl);
     }
 
     private DuplicateNameCheck CreateNameCheck()

@@ -1,6 +1,7 @@
+using System.Collections;
 using System.Globalization;
 
-/// <summary>Runs inside an agent before its <c>Main</c> method, and occupies its thread pool on request.</summary>
+/// <summary>Runs inside an agent before its <c>Main</c> method, and impairs the agent on request.</summary>
 /// <remarks>
 /// <c>DOTNET_STARTUP_HOOKS</c> names this assembly. The runtime requires this class name, without a namespace.
 /// <para>
@@ -9,6 +10,7 @@ using System.Globalization;
 /// of its threads are blocked. The current number of blocked threads is written to a file whose path is that of the
 /// pipe plus <c>.running</c>.
 /// </para>
+/// <para>If <c>HAAGENT_TEST_NO_FEATURES</c> is set, the list of features is emptied.</para>
 /// </remarks>
 internal static class StartupHook
 {
@@ -21,6 +23,12 @@ internal static class StartupHook
 
     public static void Initialize()
     {
+        if (Environment.GetEnvironmentVariable("HAAGENT_TEST_NO_FEATURES") is not null)
+        {
+            var features = Type.GetType("HaAgent.Registration.AgentFeatures, haagent", throwOnError: true)!;
+            ((IList)features.GetProperty("All")!.GetValue(null)!).Clear();
+        }
+
         if (Environment.GetEnvironmentVariable("HAAGENT_TEST_POOL") is { Length: > 0 } pipe)
         {
             _reportFile = pipe + ".running";

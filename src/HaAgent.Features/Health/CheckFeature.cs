@@ -5,11 +5,12 @@ using HaAgent.Features.Health.Scheduling;
 using HaAgent.Features.Health.Server;
 using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Guarding;
-using HaAgent.Hosting.Rest.PeerClient;
+using HaAgent.Hosting.Options;
+using HaAgent.Hosting.Rest.Status;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
+using HaAgent.Runtime.Status;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 
 namespace HaAgent.Features.Health;
 
@@ -32,29 +33,25 @@ internal sealed class CheckFeature : IAgentFeature
         return Task.CompletedTask;
     }
 
-    public void AddServices(IServiceCollection services, FeatureContext agent)
+    public void AddServices(IServiceCollection services)
     {
+        services.AddSingleton<ClientAddressChecks>().AddSingleton<ServerChecks>().AddSingleton<AgentChecks>();
         services.AddSingleton(provider => new CheckRunner(
             [
                 .. provider.GetServices<NodeCheck>(),
-                .. new ClientAddressChecks(agent).All,
-                .. new ServerChecks(agent.Postgres).All,
-                .. CreateHostChecks(
-                    agent,
-                    provider.GetRequiredService<HttpPeerClient>(),
-                    provider.GetRequiredService<LeaseGuard>()
-                ),
+                .. provider.GetRequiredService<ClientAddressChecks>().All,
+                .. provider.GetRequiredService<ServerChecks>().All,
+                .. provider.GetRequiredService<AgentChecks>().Create(),
             ],
-            agent
+            provider.GetRequiredService<AgentOptions>(),
+            provider.GetRequiredService<StatusCache>(),
+            provider.GetRequiredService<TimeProvider>()
         ));
+        services.AddSingleton<FindingSource>(provider =>
+            provider.GetRequiredService<CheckRunner>().GetPublicFindingsAsync
+        );
         services.AddHostedService<FindingPublisher>();
-        services.AddSingleton<IHostedService>(provider => new FeatureService(
-            agent,
-            provider.GetRequiredService<CheckRunner>().ApplyOptions
-        )
-        {
-            UsesCredentials = true,
-        });
+        services.AddReloadable<CheckRunner>();
     }
 
     private static IEnumerable<Finding> CheckConfiguredApi(LocalConfiguration local)
@@ -68,55 +65,4 @@ internal sealed class CheckFeature : IAgentFeature
             return []; // The validation of the section reports the error.
         }
     }
-
-    private static NodeCheck[] CreateHostChecks(FeatureContext agent, HttpPeerClient peers, LeaseGuard guard)
-    {
-        var (postgres, clock) = (new PostgresDoctor(agent.Postgres.Context), agent.Clock);
-        return
-        [
-            new("the agent's state", Question.Security, CheckSchedule.Continuous, context =>
-                Task.FromResult(CheckAgent(context, agent, guard))
-            )
-            {
-                MayBlock = false,
-            },
-            new("the disks", Question.Writes, CheckSchedule.Periodic, context =>
-                Task.FromResult(postgres.Disks.Run().Select(finding => finding.ForRole(context.IsLeader)))
-            ),
-            new(
-                "the link to the upstream",
-                Question.Failover,
-                CheckSchedule.OnChange,
-                new UpstreamLinkCheck(clock).RunAsync
-            ),
-            new("the DCS", Question.Failover, CheckSchedule.RareUnlessRead, context =>
-                DcsChecks.RunAsync(context, clock)
-            ),
-            new(
-                "the certificates",
-                Question.Security,
-                CheckSchedule.Rare,
-                new CertificateChecks(postgres, clock).RunAsync
-            )
-            {
-                FindsStartFaults = true,
-            },
-            new("the connections to the other members", Question.Failover, CheckSchedule.Rare, context =>
-                new ConnectionChecks(context, peers, postgres.Logins).RunAsync()
-            ),
-            AbsentMemberCheck.Create(peers),
-        ];
-    }
-
-    private static IEnumerable<Finding> CheckAgent(CheckContext context, FeatureContext agent, LeaseGuard guard) =>
-        [
-            .. HostChecks.CheckApi(context.Options.Rest, context.Commands),
-            .. HostChecks.CheckFencing(context.Options.Local.Root, guard.Latest.IsOff, guard.Watchdog.DeviceError),
-            .. HostChecks.CheckRewind(context),
-            .. HostChecks.CheckJournal(agent.Events.Journal.Fault),
-            .. HostChecks.CheckRecentEvents(agent.Events.Journal, context, agent.Clock.GetUtcNow()),
-            .. HostChecks.CheckDns(),
-            .. HostChecks.CheckReload(agent.Settings.ReloadError, context.Commands),
-            .. DcsChecks.CheckRetryTimeout(context.Status.Settings, context.Status.LeaseTerms, context.Commands),
-        ];
 }

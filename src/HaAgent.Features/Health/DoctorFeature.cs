@@ -1,3 +1,4 @@
+using HaAgent.Features.Health.Server;
 using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Rest.Endpoints;
 using Microsoft.Extensions.DependencyInjection;
@@ -7,13 +8,9 @@ namespace HaAgent.Features.Health;
 /// <summary>The endpoints for <c>haagentctl doctor</c>; see docs/operate/doctor.md.</summary>
 internal sealed class DoctorFeature : IAgentFeature
 {
-    public void AddServices(IServiceCollection services, FeatureContext agent)
+    public void AddServices(IServiceCollection services)
     {
-        services.AddSingleton<NodeDoctor>();
-        services.AddSingleton<IRestEndpoints>(provider => new DoctorEndpoints(
-            provider.GetRequiredService<NodeDoctor>(),
-            agent.Status,
-            agent.Clock
-        ));
+        services.AddSingleton<ServerQueries>().AddSingleton<SupportFileReader>();
+        services.AddSingleton<IDoctorSource, DoctorSource>().AddSingleton<IRestEndpoints, DoctorEndpoints>();
     }
 }

@@ -13,10 +13,10 @@ namespace HaAgent.Features.Runbooks;
 /// <summary>What operations keep on this member's disk between their steps.</summary>
 public sealed class LocalOperations
 {
-    private readonly ServerContext _context;
+    private readonly ServerStorage _context;
     private readonly JsonObject _settings;
 
-    internal LocalOperations(ServerContext context, JsonObject settings) => (_context, _settings) = (context, settings);
+    internal LocalOperations(ServerStorage context, JsonObject settings) => (_context, _settings) = (context, settings);
 
     public IStepTools OpenTools(ClusterOperation operation) => new LocalStepTools(_context, _settings, operation);
 

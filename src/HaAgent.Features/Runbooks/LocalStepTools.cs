@@ -11,7 +11,7 @@ using Npgsql;
 
 namespace HaAgent.Features.Runbooks;
 
-internal sealed class LocalStepTools(ServerContext context, JsonObject settings, ClusterOperation operation)
+internal sealed class LocalStepTools(ServerStorage context, JsonObject settings, ClusterOperation operation)
     : IStepTools
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);

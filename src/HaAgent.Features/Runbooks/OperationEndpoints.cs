@@ -4,12 +4,14 @@ using HaAgent.Hosting.Rest.AccessControl;
 using HaAgent.Hosting.Rest.Endpoints;
 using HaAgent.Hosting.Rest.Http;
 using HaAgent.Hosting.Rest.Parsing;
+using HaAgent.Hosting.Settings;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
 using HaAgent.Operations;
 using HaAgent.Operations.Plans;
 using HaAgent.Operations.Steps;
+using HaAgent.Runtime.Status;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -17,7 +19,13 @@ using Microsoft.AspNetCore.Routing;
 namespace HaAgent.Features.Runbooks;
 
 /// <summary>Starts, checks and aborts operations, for the clients that may change command settings.</summary>
-internal sealed class OperationEndpoints(OperationService service, FeatureContext agent) : IRestEndpoints
+internal sealed class OperationEndpoints(
+    OperationService service,
+    NodeIdentity identity,
+    SettingsSource settings,
+    StatusCache statuses,
+    TimeProvider clock
+) : IRestEndpoints
 {
     private const string AcceptLoss = "accept_loss";
 
@@ -47,7 +55,7 @@ internal sealed class OperationEndpoints(OperationService service, FeatureContex
     {
         var cluster = await AuthorizeAndReadAsync(request);
         var operation = Parse(request, cluster);
-        return OperationPlan.For(cluster, operation).FindRefusal(agent.Settings.Current) is { } refusal
+        return OperationPlan.For(cluster, operation).FindRefusal(settings.Current) is { } refusal
             ? HttpReply.Text(412, PrintableText.Escape(refusal))
             : await WriteAsync(request, cluster, operation);
     }
@@ -106,13 +114,13 @@ internal sealed class OperationEndpoints(OperationService service, FeatureContex
         var cluster = await AuthorizeAndReadAsync(request);
         var operation = Parse(request, cluster);
         var plan = OperationPlan.For(cluster, operation);
-        if (plan.FindRefusal(agent.Settings.Current) is { } refusal)
+        if (plan.FindRefusal(settings.Current) is { } refusal)
         {
             return HttpReply.Text(412, PrintableText.Escape(refusal));
         }
 
         var check = plan.GetSteps()
-            .FirstOrDefault(step => StepType.Of(step).IsCheck && step.Member == agent.Identity.Name.Value);
+            .FirstOrDefault(step => StepType.Of(step).IsCheck && step.Member == identity.Name.Value);
         var outcome = check is null
             ? null
             : await service.CheckAsync(cluster, operation, check, request.GetStoppingToken());
@@ -163,7 +171,7 @@ internal sealed class OperationEndpoints(OperationService service, FeatureContex
         OperationTransitions.Start(
             cluster,
             ReadBody(request, OperationJson.Default.OperationRequest),
-            agent.Clock.GetUtcNow()
+            clock.GetUtcNow()
         );
 
     private async Task<HttpReply> WriteAsync(HttpRequest request, ClusterState cluster, ClusterOperation operation)
@@ -171,7 +179,7 @@ internal sealed class OperationEndpoints(OperationService service, FeatureContex
         operation = operation with
         {
             Origin = request.GetOrigin(),
-            IsAfterDcsRollback = agent.Status.Latest?.IsDcsRolledBack == true,
+            IsAfterDcsRollback = statuses.Latest?.IsDcsRolledBack == true,
         };
         var outcome = await service.Runners[operation.Slot].WriteAsync(cluster, operation, request.GetStoppingToken());
         if (outcome == WriteOutcome.Written)

@@ -3,8 +3,11 @@ using HaAgent.Features.Runbooks.Backup;
 using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Rest.Endpoints;
 using HaAgent.Hosting.Rest.Metrics;
+using HaAgent.Hosting.SelfRestart;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
+using HaAgent.Operations;
+using HaAgent.Operations.Execution;
 using HaAgent.Postgres.Configuration.Settings;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -15,14 +18,19 @@ internal sealed class OperationFeature : IAgentFeature
 {
     public IEnumerable<SettingSection> Sections => [BackupSchema.Section, UpgradeSchema.Section];
 
-    public void AddServices(IServiceCollection services, FeatureContext agent)
+    public void AddServices(IServiceCollection services)
     {
-        services.AddSingleton<OperationService>();
+        services.AddSingleton<LocalMember>().AddSingleton<OperationReporter>().AddSingleton<OperationService>();
         services.AddHostedService(provider => provider.GetRequiredService<OperationService>());
         services.AddSingleton<IRestEndpoints, OperationEndpoints>();
-
-        var backups = new BackupCheck(agent);
-        services.AddSingleton(new NodeCheck("the backups", Question.Restore, CheckSchedule.Rare, backups.RunAsync));
-        services.AddSingleton<FeatureMetrics>(backups.WriteMetrics);
+        services.AddSingleton<RestartObstacle>(OperationRunner.FindRestartObstacle);
+        services.AddSingleton<BackupCheck>();
+        services.AddSingleton(provider => new NodeCheck(
+            "the backups",
+            Question.Restore,
+            CheckSchedule.Rare,
+            provider.GetRequiredService<BackupCheck>().RunAsync
+        ));
+        services.AddSingleton<FeatureMetrics>(provider => provider.GetRequiredService<BackupCheck>().WriteMetrics);
     }
 }

@@ -6,8 +6,8 @@ using HaAgent.Features.Runbooks.Restore;
 using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Options;
 using HaAgent.Hosting.Rest.PeerClient;
+using HaAgent.Hosting.Settings;
 using HaAgent.Model.Cluster;
-using HaAgent.Model.Events;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
@@ -15,40 +15,50 @@ using HaAgent.Operations;
 using HaAgent.Operations.Execution;
 using HaAgent.Operations.Plans;
 using HaAgent.Operations.Steps;
+using HaAgent.Postgres;
 using HaAgent.Runtime.Ports;
-using HaAgent.Runtime.Requests;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Features.Runbooks;
 
-/// <summary>Runs this member's part of the operations on the thread pool, and records their events.</summary>
-internal sealed partial class OperationService : BackgroundService, IOperationHost
+/// <summary>Runs this member's part of the operations on the thread pool.</summary>
+internal sealed class OperationService : BackgroundService, IOperationHost
 {
     private static readonly TimeSpan ScheduleInterval = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan ApprovalTimeout = TimeSpan.FromSeconds(3);
 
-    private readonly FeatureContext _agent;
+    private readonly LocalPostgresServer _postgres;
+    private readonly SettingsSource _settings;
     private readonly CheckRunner _checks;
     private readonly HttpPeerClient _peers;
     private readonly LocalMember _member;
     private readonly BackupSchedule _schedule = new();
-    private readonly ILogger _logger;
+    private readonly OperationReporter _reporter;
 
     /// <summary>Keeps a dry run and the cleanup from using the same scratch directory at once.</summary>
     private readonly SemaphoreSlim _scratch = new(1);
     private string? _lastCleanUpError;
 
-    public OperationService(FeatureContext agent, RequestQueue requests, CheckRunner checks, HttpPeerClient peers)
+    public OperationService(
+        LocalMember member,
+        LocalPostgresServer postgres,
+        SettingsSource settings,
+        CheckRunner checks,
+        HttpPeerClient peers,
+        OperationReporter reporter
+    )
     {
-        (_agent, _checks, _peers) = (agent, checks, peers);
-        _member = new LocalMember(agent.Status, requests, agent.Postgres, agent.Dcs, agent.Settings, agent.Clock);
-        _logger = agent.Log.CreateLogger("HaAgent.Operations");
+        _member = member;
+        _postgres = postgres;
+        _settings = settings;
+        _checks = checks;
+        _peers = peers;
+        _reporter = reporter;
         Runners = Enum.GetValues<OperationSlot>()
             .ToDictionary(slot => slot, slot => new OperationRunner(slot, _member, this));
         foreach (var runner in Runners.Values)
         {
-            runner.Written += Report;
+            runner.Written += reporter.Report;
         }
     }
 
@@ -59,9 +69,9 @@ internal sealed partial class OperationService : BackgroundService, IOperationHo
     /// <summary>The local configuration as of the last reload.</summary>
     private AgentOptions Options => _checks.Options;
 
-    public BackupTool Backups => new BackupTool(_agent.Postgres.Context, Options.Local.Root);
+    public BackupTool Backups => new(_postgres.Storage, Options.Local.Root);
 
-    public LocalOperations Local => new LocalOperations(_agent.Postgres.Context, Options.Local.Root);
+    public LocalOperations Local => new(_postgres.Storage, Options.Local.Root);
 
     public bool TrustsDcs => CommandPolicy.Read(Options.Local.Root).AllowsFromDcs;
 
@@ -146,14 +156,14 @@ internal sealed partial class OperationService : BackgroundService, IOperationHo
                 return await CleanUpCutoversAsync(records);
             }
 
-            await new TrialRestore(_agent.Postgres.Context, Backups, Options.Local.Root).CleanUpAsync();
+            await new TrialRestore(_postgres.Storage, Backups, Options.Local.Root).CleanUpAsync();
             return true;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or StepFailedException)
         {
             if (Interlocked.Exchange(ref _lastCleanUpError, e.Message) != e.Message)
             {
-                LogCleanUpFailure(_logger, e.Message);
+                _reporter.LogCleanUpFailure(e.Message);
             }
 
             return false;
@@ -172,7 +182,7 @@ internal sealed partial class OperationService : BackgroundService, IOperationHo
     private async Task RunAsync(OperationSlot slot, CancellationToken stoppingToken)
     {
         var wake = new TaskCompletionSource();
-        _agent.Status.Published += status =>
+        _member.Statuses.Published += status =>
         {
             if (status.Cluster is { } cluster && Runners[slot].HasWork(cluster))
             {
@@ -184,7 +194,7 @@ internal sealed partial class OperationService : BackgroundService, IOperationHo
             try
             {
                 Volatile.Write(ref wake, new(TaskCreationOptions.RunContinuationsAsynchronously));
-                if (_agent.Status.Latest is { Cluster: { } cluster } status)
+                if (_member.Statuses.Latest is { Cluster: { } cluster } status)
                 {
                     await (
                         slot == OperationSlot.Backup ? StartScheduledAsync(cluster, stoppingToken) : Task.CompletedTask
@@ -198,11 +208,11 @@ internal sealed partial class OperationService : BackgroundService, IOperationHo
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
-                LogInternalError(_logger, e); // An exception would stop the host, and with it PostgreSQL.
+                _reporter.LogInternalError(e); // An exception would stop the host, and with it PostgreSQL.
             }
 
             await wake
-                .Task.WaitAsync(ScheduleInterval, _agent.Clock, stoppingToken)
+                .Task.WaitAsync(ScheduleInterval, _member.Clock, stoppingToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -217,17 +227,17 @@ internal sealed partial class OperationService : BackgroundService, IOperationHo
         finally
         {
             _scratch.Release();
-            _agent.Postgres.RequestProbe();
+            _postgres.RequestProbe();
         }
     }
 
     private async Task StartScheduledAsync(ClusterState cluster, CancellationToken cancellationToken)
     {
-        var settings = _agent.Settings.Current;
+        var settings = _settings.Current;
         var mayStart =
             !settings.IsArchivingSuspended
             && _member is { IsLeader: true, Status: { IsPaused: false, IsDcsRolledBack: false } };
-        var due = _schedule.FindDue(cluster, _agent.Settings.Dynamic, _agent.Clock.GetUtcNow());
+        var due = _schedule.FindDue(cluster, _settings.Dynamic, _member.Clock.GetUtcNow());
         if (
             due?.Schedule is not { } run
             || !mayStart
@@ -250,35 +260,4 @@ internal sealed partial class OperationService : BackgroundService, IOperationHo
             finding.Kind == FindingCatalog.LibraryMissing || finding.Kind == FindingCatalog.ConfigFileError;
         return (finding.IsOfServerCertificate || isOfSettings) && !finding.IsSilenced;
     }
-
-    private void Report(ClusterOperation operation)
-    {
-        if (operation is { IsRunning: true, Current: null })
-        {
-            return;
-        }
-
-        var message = operation.Describe();
-        var hasFailed = operation is { Failure: not null, IsAborted: false };
-        LogProgress(_logger, hasFailed ? LogLevel.Error : LogLevel.Information, message);
-        var entry = _agent.Events.Create(EventKinds.Operation, message) with
-        {
-            Member = operation.Current?.Member ?? _agent.Identity.Name.Value,
-            Warning = hasFailed,
-        };
-        _agent.Events.Record(operation.Origin is { } origin ? entry.WithOrigin(origin) : entry);
-    }
-
-    [LoggerMessage(EventId = 7800, Message = "Operation: {Progress}")]
-    private static partial void LogProgress(ILogger logger, LogLevel level, string progress);
-
-    [LoggerMessage(EventId = 7801, Level = LogLevel.Error, Message = "The operation could not be advanced")]
-    private static partial void LogInternalError(ILogger logger, Exception exception);
-
-    [LoggerMessage(
-        EventId = 7802,
-        Level = LogLevel.Warning,
-        Message = "The files of an ended operation cannot be cleaned up: {Error}"
-    )]
-    private static partial void LogCleanUpFailure(ILogger logger, string error);
 }

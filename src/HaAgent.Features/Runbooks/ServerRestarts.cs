@@ -8,7 +8,7 @@ using HaAgent.Postgres.Server.Monitoring;
 
 namespace HaAgent.Features.Runbooks;
 
-internal sealed class ServerRestarts(ServerContext context) : IServerRestarts
+internal sealed class ServerRestarts(ServerStorage context) : IServerRestarts
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 

@@ -3,7 +3,9 @@ using HaAgent.Features.Web.Access;
 using HaAgent.Features.Web.Actions;
 using HaAgent.Features.Web.Api;
 using HaAgent.Features.Web.Monitoring;
+using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Logging;
+using HaAgent.Hosting.Options;
 using HaAgent.Hosting.Rest;
 using HaAgent.Hosting.Rest.Http;
 using HaAgent.Hosting.Rest.PeerClient;
@@ -16,7 +18,8 @@ namespace HaAgent.Features.Web;
 /// <param name="restApi">Completes when the REST API, whose TLS and access rules the page uses, is listening.</param>
 /// <remarks>The page runs in the background. Its failures are logged and retried, and never stop the agent.</remarks>
 internal sealed class WebService(MonitorSources sources, Task<RestApi> restApi, ILoggerFactory loggerFactory)
-    : IAsyncDisposable
+    : IReloadable,
+        IAsyncDisposable
 {
     public const int MaxConnections = 128;
 
@@ -29,6 +32,12 @@ internal sealed class WebService(MonitorSources sources, Task<RestApi> restApi, 
     private ActivePage? _active;
     private Task _stopped = Task.CompletedTask;
     private bool _isDisposed;
+
+    bool IReloadable.UsesCredentials => true;
+
+    void IReloadable.Apply(AgentOptions options) => Apply(options.Features.Find<WebOptions>()!, options.Ctl);
+
+    ValueTask IReloadable.StopAsync() => DisposeAsync();
 
     /// <summary>Applies the settings at startup or after a reload. Does not wait for the listener.</summary>
     public void Apply(WebOptions options, CtlOptions ctl)

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using HaAgent.Diagnostics.Events;
+using HaAgent.Hosting.Rest.Endpoints;
 using HaAgent.Model.Events;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.Server.Persistence;
@@ -12,7 +13,7 @@ namespace HaAgent.Hosting.Events;
 internal sealed record EventSite(NodeName Name, string Scope, string DataDirectory, string DefaultFile);
 
 /// <summary>Passes events to the journal and the webhooks. Thread-safe, and only the shutdown ever waits.</summary>
-internal sealed class EventRecorder : IEventSink, IDisposable
+internal sealed class EventRecorder : IEventSink, IRequestJournal, IDisposable
 {
     /// <summary>Beyond this number of unresolved events, a new one is recorded as the DCS shows it.</summary>
     private const int MaxUnresolved = 64;

@@ -19,7 +19,7 @@ internal interface IAgentFeature
     /// <summary>
     /// Registers hosted services, <c>IRestEndpoints</c>, <c>FeatureMetrics</c>, and optional ports of the HA loop.
     /// </summary>
-    void AddServices(IServiceCollection services, FeatureContext agent);
+    void AddServices(IServiceCollection services);
 }
 
 /// <summary>The input and the findings of <see cref="IAgentFeature.CheckAsync"/>.</summary>

@@ -14,7 +14,7 @@ namespace HaAgent.Hosting.Logging;
 /// If a write hangs, for example on a full journal pipe or a hung disk, only that thread is blocked. Once the queue is
 /// full, further records are dropped and counted. The count is logged when writing resumes.
 /// </remarks>
-internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
+internal sealed class AgentLog : ILoggerFactory, ILoggerProvider, ILogStatistics
 {
     private readonly Dictionary<string, (ILogger Logger, LoggingLevelSwitch Level)> _categories = [];
     private readonly LostRecordCounter _lost = new();

@@ -8,6 +8,7 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Values;
 using HaAgent.Platform.Network;
+using HaAgent.Runtime.Status;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -17,7 +18,12 @@ namespace HaAgent.Hosting.LostQuorum;
 /// Copies <c>haagent/recovery</c> into the abandoned etcd as soon as that has a quorum again. Its agents then fence
 /// their servers. See docs/adr/0103-lost-quorum.md.
 /// </summary>
-internal sealed partial class AbandonedDcsMarker(FeatureContext agent) : BackgroundService
+internal sealed partial class AbandonedDcsMarker(
+    AgentOptions startupOptions,
+    StatusCache statuses,
+    TimeProvider clock,
+    ILoggerFactory logs
+) : BackgroundService, IReloadable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(1);
@@ -25,21 +31,23 @@ internal sealed partial class AbandonedDcsMarker(FeatureContext agent) : Backgro
     /// <summary>Allows for a login to a host that is still booting.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(12);
 
-    private readonly ILogger _logger = agent.Log.CreateLogger("HaAgent.Recovery");
+    private readonly ILogger _logger = logs.CreateLogger("HaAgent.Recovery");
     private readonly ConcurrentDictionary<string, bool> _reportedFailures = [];
 
     /// <summary>The addresses whose etcd has the record, because it was marked or has joined the new cluster.</summary>
     private readonly ConcurrentDictionary<Uri, ulong> _marked = [];
-    private volatile IDcsBackend _backend = agent.Options.Dcs;
+    private volatile IDcsBackend _backend = startupOptions.Dcs;
 
-    private Instant Deadline => Instant.Now(agent.Clock) + RequestTimeout;
+    private Instant Deadline => Instant.Now(clock) + RequestTimeout;
+
+    public bool UsesCredentials => true;
 
     public void Apply(AgentOptions options) => _backend = options.Dcs;
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         var wakeUps = Channel.CreateBounded<bool>(1);
-        agent.Status.Published += status =>
+        statuses.Published += status =>
         {
             if (status.LastCluster?.Recovery is not null)
             {
@@ -50,13 +58,12 @@ internal sealed partial class AbandonedDcsMarker(FeatureContext agent) : Backgro
         while (await wakeUps.Reader.ReadAsync(stoppingToken))
         {
             while (
-                agent.Status.Latest?.LastCluster
-                    is { HasRegainedAbandonedId: false, Recovery: { IsCopy: false } recovery }
+                statuses.Latest?.LastCluster is { HasRegainedAbandonedId: false, Recovery: { IsCopy: false } recovery }
                 && GetUnmarked(recovery) is [_, ..] addresses
             )
             {
                 var attempts = addresses.Select(address => MarkAsync(address, recovery, stoppingToken));
-                await Task.WhenAll([.. attempts, Task.Delay(Interval, agent.Clock, stoppingToken)]);
+                await Task.WhenAll([.. attempts, Task.Delay(Interval, clock, stoppingToken)]);
             }
         }
     }
@@ -79,7 +86,7 @@ internal sealed partial class AbandonedDcsMarker(FeatureContext agent) : Backgro
             return;
         }
 
-        await using var dcs = _backend.OpenServer(address.Host, address.Port, agent.Clock);
+        await using var dcs = _backend.OpenServer(address.Host, address.Port, clock);
         if (dcs is null)
         {
             return;

@@ -1,4 +1,5 @@
 using HaAgent.Configuration.Options;
+using HaAgent.Dcs.Contracts;
 using HaAgent.Hosting.Logging;
 using HaAgent.Hosting.Rest.AccessControl;
 using HaAgent.Hosting.Rest.Endpoints;
@@ -7,7 +8,11 @@ using HaAgent.Hosting.Rest.Metrics;
 using HaAgent.Hosting.Rest.Status;
 using HaAgent.Hosting.Rest.Tls;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace HaAgent.Hosting.Rest;
 
@@ -16,7 +21,7 @@ namespace HaAgent.Hosting.Rest;
 /// </summary>
 internal sealed class RestApi : IAsyncDisposable
 {
-    private readonly RestDependencies _dependencies;
+    private readonly RestHostOptions _host;
     private readonly ILogger _logger;
     private readonly TlsAcceptor _tls;
     private readonly RestPipeline _pipeline;
@@ -26,29 +31,31 @@ internal sealed class RestApi : IAsyncDisposable
     private RestApiOptions? _pendingMove;
     private HttpServer? _listener;
 
-    private RestApi(RestDependencies dependencies, RestApiOptions options)
+    private RestApi(IServiceProvider services, RestApiOptions options)
     {
-        _dependencies = dependencies;
+        _host = services.GetRequiredService<RestHostOptions>();
         _options = options;
-        _logger = new ThrottledLogger(dependencies.LoggerFactory.CreateLogger("HaAgent.Rest"), dependencies.Clock);
-        _tls = new TlsAcceptor(dependencies.Clock, _logger);
-        var statusCache = new StatusResponseCache(
-            dependencies.PublishedStatus,
-            dependencies.Clock,
-            dependencies.LogQueueLength,
-            dependencies.LogRecordsLost
+        var clock = _host.Clock;
+        _logger = new ThrottledLogger(
+            services.GetRequiredService<ILoggerFactory>().CreateLogger("HaAgent.Rest"),
+            clock
         );
-        var status = CreateStatusEndpoints(statusCache, _stop.Token);
-        var failsafe = new FailsafeEndpoint(dependencies, statusCache);
-        _pipeline = new RestPipeline(() => (_options, Access), status, failsafe, dependencies.Clock, _logger);
+        _tls = new TlsAcceptor(clock, _logger);
+
+        // These objects belong to one attempt to start the API, so the container only supplies their arguments.
+        var statusCache = ActivatorUtilities.CreateInstance<StatusResponseCache>(services, clock);
+        var loop = ActivatorUtilities.CreateInstance<OperatorRequestDispatcher>(services, clock);
+        var status = CreateStatusEndpoints(services, statusCache);
+        var failsafe = ActivatorUtilities.CreateInstance<FailsafeEndpoint>(services, clock, statusCache);
+        _pipeline = new RestPipeline(() => (_options, Access), status, failsafe, clock, _logger);
         Endpoints =
         [
             status,
             failsafe,
-            new ConfigEndpoints(dependencies, status, _logger),
-            new OperatorEndpoints(dependencies, status, _logger),
-            new WalEndpoint(dependencies.Dcs, dependencies.Postgres),
-            .. dependencies.Endpoints,
+            ActivatorUtilities.CreateInstance<ConfigEndpoints>(services, status, _logger),
+            ActivatorUtilities.CreateInstance<OperatorEndpoints>(services, loop, status, _logger),
+            ActivatorUtilities.CreateInstance<WalEndpoint>(services),
+            .. services.GetServices<IRestEndpoints>(),
         ];
     }
 
@@ -80,16 +87,16 @@ internal sealed class RestApi : IAsyncDisposable
     /// The API cannot listen on <c>restapi.listen</c>, or a certificate file is unusable.
     /// </exception>
     public static async Task<RestApi> StartAsync(
-        RestDependencies dependencies,
+        IServiceProvider services,
         RestApiOptions options,
         CancellationToken cancellationToken
     )
     {
-        var api = new RestApi(dependencies, options);
+        var api = new RestApi(services, options);
         try
         {
             api._tls.ApplyOptions(options.Tls);
-            api._access = await AccessRules.LoadAsync(options, dependencies.Clock, api._logger, cancellationToken);
+            api._access = await AccessRules.LoadAsync(options, api._host.Clock, api._logger, cancellationToken);
             api._listener = await api.ListenAsync(options, cancellationToken);
             return api;
         }
@@ -113,7 +120,7 @@ internal sealed class RestApi : IAsyncDisposable
         // Load the access rules before applying the TLS settings, because loading may wait for DNS. In the other order,
         // the API could be unprotected during that wait: client certificates no longer required, and the new password
         // not yet required.
-        var access = await AccessRules.LoadAsync(options, _dependencies.Clock, _logger, cancellationToken);
+        var access = await AccessRules.LoadAsync(options, _host.Clock, _logger, cancellationToken);
         var effectiveTls = ApplyTls(options.Tls);
         if (effectiveTls != options.Tls)
         {
@@ -128,7 +135,7 @@ internal sealed class RestApi : IAsyncDisposable
                 ListenPort = _options.ListenPort,
                 ConnectAddress = _options.ConnectAddress,
             };
-            access = await AccessRules.LoadAsync(options, _dependencies.Clock, _logger, cancellationToken);
+            access = await AccessRules.LoadAsync(options, _host.Clock, _logger, cancellationToken);
         }
 
         _access = access;
@@ -177,23 +184,31 @@ internal sealed class RestApi : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private StatusEndpoints CreateStatusEndpoints(StatusResponseCache statusCache, CancellationToken cancellationToken)
+    private StatusEndpoints CreateStatusEndpoints(IServiceProvider services, StatusResponseCache statusCache)
     {
-        var (dcs, clock) = (_dependencies.Dcs, _dependencies.Clock);
+        var cancellationToken = _stop.Token;
+        var clock = _host.Clock;
+        var dcs = services.GetRequiredService<IDcs>();
+        var log = services.GetRequiredService<ILogStatistics>();
+        var findings = services.GetService<FindingSource>() ?? (_ => Task.FromResult<Finding[]>([]));
+        var metrics = services.GetServices<FeatureMetrics>().ToList();
+        FeatureMetrics writeMetrics = (writer, status) => metrics.ForEach(write => write(writer, status));
         return new StatusEndpoints(
-            new ScopedMemberName(_dependencies.Scope, _dependencies.Name),
+            services.GetRequiredService<ScopedMemberName>(),
             statusCache,
             dcs,
             new FreshStatusProvider(
                 statusCache,
-                _dependencies.Postgres,
-                _dependencies.GetFindingsAsync,
+                services.GetRequiredService<IServerProbe>(),
+                findings,
                 clock,
                 cancellationToken
             ),
             new CoalescedQuery<ClusterState>(ReadDcsAsync, () => statusCache.RetryTimeout, clock, cancellationToken),
-            GetProcessStatistics
+            () => new(log.QueueLength, log.RecordsLost, GetRoundTrips(), _tls.Current?.NotAfter, writeMetrics)
         );
+
+        DelayHistogram GetRoundTrips() => (dcs as IAgentDcs)?.RoundTrips ?? DelayHistogram.Empty;
 
         async Task<ClusterState?> ReadDcsAsync()
         {
@@ -202,25 +217,16 @@ internal sealed class RestApi : IAsyncDisposable
         }
     }
 
-    private ProcessStatistics GetProcessStatistics() =>
-        new(
-            _dependencies.LogQueueLength(),
-            _dependencies.LogRecordsLost(),
-            _dependencies.DcsRoundTrips(),
-            _tls.Current?.NotAfter,
-            _dependencies.Metrics
-        );
-
     private async Task<HttpServer> ListenAsync(RestApiOptions options, CancellationToken cancellationToken)
     {
         var (host, port) = (options.ListenHost, options.ListenPort);
         var server = new HttpServer(
-            new("REST API", _tls, _dependencies.Clock, _logger)
+            new("REST API", _tls, _host.Clock, _logger)
             {
                 AcceptsNonstandardRequests = true,
-                ClientTimeout = _dependencies.ClientTimeout,
+                ClientTimeout = _host.ClientTimeout,
                 ShutdownTimeout = TimeSpan.FromSeconds(1),
-                ReleaseMemory = _dependencies.ReleaseMemory,
+                ReleaseMemory = _host.ReleaseMemory,
             }
         );
         try

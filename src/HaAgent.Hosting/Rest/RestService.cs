@@ -2,6 +2,7 @@ using HaAgent.Configuration.Options;
 using HaAgent.Hosting.Logging;
 using HaAgent.Hosting.Rest.Endpoints;
 using HaAgent.Model.Settings;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace HaAgent.Hosting.Rest;
 
@@ -12,14 +13,15 @@ namespace HaAgent.Hosting.Rest;
 /// <param name="publishApiUrl">
 /// Called with this node's API URL, to publish to the other members, whenever that URL may have changed.
 /// </param>
-internal sealed class RestService(RestDependencies dependencies, RestApiOptions options, Action<string> publishApiUrl)
+internal sealed class RestService(IServiceProvider services, RestApiOptions options, Action<string> publishApiUrl)
     : IAsyncDisposable
 {
     private static readonly TimeSpan ListenRetryInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan FirstMoveBackoff = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxMoveBackoff = TimeSpan.FromMinutes(1);
 
-    private readonly ILogger _logger = dependencies.LoggerFactory.CreateLogger("HaAgent.Rest");
+    private readonly TimeProvider _clock = services.GetRequiredService<RestHostOptions>().Clock;
+    private readonly ILogger _logger = services.GetRequiredService<ILoggerFactory>().CreateLogger("HaAgent.Rest");
     private readonly SemaphoreSlim _mutex = new(1, 1);
     private readonly CancellationTokenSource _disposing = new();
     private readonly TaskCompletionSource<RestApi> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -39,7 +41,7 @@ internal sealed class RestService(RestDependencies dependencies, RestApiOptions 
         await _mutex.WaitAsync(cancellationToken);
         try
         {
-            _api ??= await RestApi.StartAsync(dependencies, _options, cancellationToken);
+            _api ??= await RestApi.StartAsync(services, _options, cancellationToken);
             publishApiUrl(_api.ApiUrl);
             _started.TrySetResult(_api);
         }
@@ -67,7 +69,7 @@ internal sealed class RestService(RestDependencies dependencies, RestApiOptions 
                 HostLog.RestNotStarted(_logger, e.Message);
             }
 
-            await Task.Delay(ListenRetryInterval, dependencies.Clock, cancellationToken);
+            await Task.Delay(ListenRetryInterval, _clock, cancellationToken);
         }
     }
 
@@ -120,7 +122,7 @@ internal sealed class RestService(RestDependencies dependencies, RestApiOptions 
     {
         for (var backoff = FirstMoveBackoff; ; backoff = backoff * 2 < MaxMoveBackoff ? backoff * 2 : MaxMoveBackoff)
         {
-            await Task.Delay(backoff, dependencies.Clock, cancellationToken);
+            await Task.Delay(backoff, _clock, cancellationToken);
             await _mutex.WaitAsync(cancellationToken);
             try
             {

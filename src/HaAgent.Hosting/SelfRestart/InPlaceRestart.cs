@@ -21,12 +21,7 @@ namespace HaAgent.Hosting.SelfRestart;
 /// The process keeps its PID, so the service manager need not restart it. See docs/adr/0043-packages-and-upgrades.md.
 /// </remarks>
 /// <param name="configuration">The local configuration with which this agent was started.</param>
-/// <param name="findOperationObstacle">Returns the operation that must end first, or null.</param>
-internal sealed class InPlaceRestart(
-    LocalConfiguration configuration,
-    Func<OperationRecords, NodeName, string?> findOperationObstacle,
-    ILogger logger
-)
+internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger logger)
 {
     /// <summary>
     /// The first argument that makes <c>haagent</c> only check whether it could start with the other arguments. An old
@@ -50,6 +45,9 @@ internal sealed class InPlaceRestart(
     /// <summary>Raised on any thread when <see cref="OnCycleCompleted"/> can take the next step.</summary>
     public event Action? Changed;
 
+    /// <summary>Null if the agent runs no operations. Set it before the HA loop starts.</summary>
+    public RestartObstacle? FindOperationObstacle { get; set; }
+
     /// <summary>Asks for a restart. Thread-safe.</summary>
     public void Request()
     {
@@ -71,7 +69,8 @@ internal sealed class InPlaceRestart(
 
         var obstacle = hasUnfinishedCallbacks
             ? "a callback is running"
-            : AgentRestartCheck.FindObstacle(status) ?? findOperationObstacle(status.Cluster!.Operations, status.Name);
+            : AgentRestartCheck.FindObstacle(status)
+                ?? FindOperationObstacle?.Invoke(status.Cluster!.Operations, status.Name);
         if (obstacle is not null)
         {
             Postpone(obstacle);
@@ -196,3 +195,6 @@ internal sealed class InPlaceRestart(
         return Path.IsPathRooted(invoked) ? invoked : resolved;
     }
 }
+
+/// <summary>Returns the operation that must end before the agent restarts, or null.</summary>
+internal delegate string? RestartObstacle(OperationRecords records, NodeName self);

@@ -36,7 +36,9 @@ public sealed class LocalMember(
 
     internal IDcs Dcs => dcs;
 
-    internal TimeProvider Clock => clock;
+    public StatusCache Statuses => statuses;
+
+    public TimeProvider Clock => clock;
 
     /// <summary>Whether the configured tags are those of a replica that may lag on purpose.</summary>
     internal bool MayBeDelayed => settings.Current.Tags is { NoFailover: true } or { NoStream: true };

@@ -9,7 +9,8 @@ internal static class AgentFeatures
     /// The features start in this order and stop in the reverse order. Those that route clients come last, so that no
     /// other feature delays their part of a handover.
     /// </summary>
-    public static IReadOnlyList<IAgentFeature> All { get; } =
+    /// <remarks>A test empties the list, to show that a failover needs no feature.</remarks>
+    public static List<IAgentFeature> All { get; } =
     [
         new Features.Health.CheckFeature(),
         new Features.Health.DoctorFeature(),

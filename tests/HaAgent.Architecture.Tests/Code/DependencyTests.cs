@@ -105,6 +105,12 @@ public class DependencyTests
     }
 
     [Fact]
+    public void FeaturesDoNotUseTheServerContext() =>
+        Assert.DoesNotContain(SourceFile.All.Where(file => file.Project == "HaAgent.Features"), file =>
+            file.Find<IdentifierNameSyntax>().Any(name => name.Identifier.Text == "ServerContext")
+        );
+
+    [Fact]
     public void PackagesHaveAnExactVersionAndAreDocumented()
     {
         var record = File.ReadAllText(Path.Combine(Repository.Root, "docs/adr/0006-packages.md"));

@@ -45,7 +45,7 @@ public class OpenApiTests
         await using var rest = await TestApiServer.StartAsync(endpoints: status =>
             [
                 new EventEndpoints(null!),
-                new OperationEndpoints(null!, null!),
+                new OperationEndpoints(null!, null!, null!, null!, null!),
                 new DoctorEndpoints(null!, status, TestApiServer.Clock),
             ]
         );

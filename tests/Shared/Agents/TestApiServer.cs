@@ -1,13 +1,21 @@
 using System.Net.Sockets;
 using System.Text;
+using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
+using HaAgent.Hosting.Logging;
 using HaAgent.Hosting.Rest;
 using HaAgent.Hosting.Rest.Endpoints;
 using HaAgent.Hosting.Rest.Http;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Server;
 using HaAgent.Model.Settings.Dynamic;
+using HaAgent.Model.Values;
+using HaAgent.Postgres.Configuration.Preflight;
+using HaAgent.Postgres.Provisioning.Replicas;
 using HaAgent.Runtime.Requests;
 using HaAgent.Runtime.Status;
 using HaAgent.Testing;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -80,38 +88,45 @@ internal sealed class TestApiServer : IAsyncDisposable
         var dcs = new RestFakeDcs { Cluster = status?.Cluster ?? NodeStatusBuilder.Cluster(NodeStatusBuilder.Self) };
         var postgres = new ProbeOnlyPostgres(Clock);
         var requestQueue = new RequestQueue(Clock);
-        var dependencies = CreateDependencies(logs ?? NullLoggerFactory.Instance) with
+        var agent = new FakeAgent(logQueueLength, logRecordsLost, catalog);
+        var services = CreateServices(logs ?? NullLoggerFactory.Instance, agent, postgres)
+            .AddSingleton(publishedStatus)
+            .AddSingleton<IDcs>(dcs)
+            .AddSingleton(requestQueue)
+            .AddSingleton(
+                new RestHostOptions(clock ?? Clock)
+                {
+                    ClientTimeout = clientTimeout ?? HttpServerOptions.DefaultClientTimeout,
+                }
+            );
+        foreach (var group in endpoints?.Invoke(publishedStatus) ?? [])
         {
-            PublishedStatus = publishedStatus,
-            Dcs = dcs,
-            Postgres = postgres,
-            RequestQueue = requestQueue,
-            Clock = clock ?? Clock,
-            LogQueueLength = () => logQueueLength,
-            LogRecordsLost = () => logRecordsLost,
-            ClientTimeout = clientTimeout ?? HttpServerOptions.DefaultClientTimeout,
-            Catalog = () => catalog,
-            Endpoints = endpoints?.Invoke(publishedStatus) ?? [],
-        };
+            services.AddSingleton(group);
+        }
+
+        var dependencies = services.BuildServiceProvider();
         var api = await RestApi.StartAsync(dependencies, options ?? Options, TestContext.Current.CancellationToken);
         return new TestApiServer(api, publishedStatus, dcs, postgres, requestQueue);
     }
 
     /// <summary>Creates the dependencies of an agent that has not published a status yet.</summary>
-    public static RestDependencies CreateDependencies(ILoggerFactory logs) =>
-        new()
-        {
-            Name = NodeStatusBuilder.Self,
-            Scope = "demo",
-            PublishedStatus = new StatusCache(),
-            Dcs = new RestFakeDcs(),
-            Postgres = new ProbeOnlyPostgres(Clock),
-            RequestQueue = new RequestQueue(Clock),
-            Clock = Clock,
-            LoggerFactory = logs,
-            LogQueueLength = () => 0,
-            LogRecordsLost = () => 0,
-        };
+    public static IServiceProvider CreateDependencies(ILoggerFactory logs) =>
+        CreateServices(logs, new FakeAgent(), new ProbeOnlyPostgres(Clock)).BuildServiceProvider();
+
+    private static IServiceCollection CreateServices(ILoggerFactory logs, FakeAgent agent, IServerWal postgres) =>
+        new ServiceCollection()
+            .AddSingleton(logs)
+            .AddSingleton(new ScopedMemberName("demo", NodeStatusBuilder.Self))
+            .AddSingleton(new RestHostOptions(Clock))
+            .AddSingleton(new StatusCache())
+            .AddSingleton(new RequestQueue(Clock))
+            .AddSingleton<IDcs>(new RestFakeDcs())
+            .AddSingleton(postgres)
+            .AddSingleton<IServerProbe>(postgres)
+            .AddSingleton<ILogStatistics>(agent)
+            .AddSingleton<IConfigValidator>(agent)
+            .AddSingleton<IRepairControl>(agent)
+            .AddSingleton<IRequestJournal>(agent);
 
     public ValueTask DisposeAsync() => _api.DisposeAsync();
 
@@ -173,6 +188,24 @@ internal sealed class TestApiServer : IAsyncDisposable
 
             await all.WriteAsync(buffer.AsMemory(0, read), deadline.Token);
         }
+    }
+
+    private sealed record FakeAgent(int QueueLength = 0, long RecordsLost = 0, IParameterCatalog? Catalog = null)
+        : ILogStatistics,
+            IConfigValidator,
+            IRepairControl,
+            IRequestJournal
+    {
+        public IEnumerable<string> FindNewLockouts(JsonObject proposed) => [];
+
+        public void AllowWalLoss() { }
+
+        public Task<string?> CheckProgramsAsync(Upstream source, CancellationToken cancellationToken) =>
+            Task.FromResult<string?>(null);
+
+        public void NoteRequest(string subject, RequestOrigin origin) { }
+
+        public void RecordRequest(string message, RequestOrigin origin) { }
     }
 }
 

@@ -6,11 +6,12 @@ using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Platform.Network;
+using HaAgent.Postgres.Server.Monitoring;
 
 namespace HaAgent.Features.Health.Checks;
 
 /// <summary>Checks the certificates that the configurations of the agent and of PostgreSQL name.</summary>
-internal sealed class CertificateChecks(PostgresDoctor postgres, TimeProvider clock)
+internal sealed class CertificateChecks(ServerClient postgres, TimeProvider clock)
 {
     private const string ServerSetting = "ssl_cert_file";
 
@@ -23,7 +24,11 @@ internal sealed class CertificateChecks(PostgresDoctor postgres, TimeProvider cl
 
     public async Task<IEnumerable<Finding>> RunAsync(CheckContext context)
     {
-        var files = postgres.Files.FindCertificates().Concat(Find(context.Options.Local.Root)).Select(Read).ToList();
+        var files = new ServerFileReader(postgres)
+            .FindCertificates()
+            .Concat(Find(context.Options.Local.Root))
+            .Select(Read)
+            .ToList();
         var inUse = await Task.WhenAll(files.Select(CompareWithServerAsync));
         return inUse
             .DistinctBy(file => (file.Path, file.Expiry, file.Problem))
@@ -94,7 +99,7 @@ internal sealed class CertificateChecks(PostgresDoctor postgres, TimeProvider cl
             return file;
         }
 
-        _servedExpiry = await postgres.GetServedCertificateExpiryAsync();
+        _servedExpiry = await new ServerQueries(postgres).GetServedCertificateExpiryAsync();
         return _servedExpiry < file.Expiry
             ? file with
             {

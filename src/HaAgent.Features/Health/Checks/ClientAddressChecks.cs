@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using HaAgent.Features.Health.Scheduling;
 using HaAgent.Features.Health.Server;
 using HaAgent.Hosting.Extensibility;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
 using HaAgent.Platform.Network;
@@ -17,7 +18,7 @@ namespace HaAgent.Features.Health.Checks;
 /// The addresses are alternatives, like the hosts of a libpq connection string: a client skips those that refuse the
 /// connection or time out, and depends on the first that does neither.
 /// </remarks>
-internal sealed class ClientAddressChecks(FeatureContext agent)
+internal sealed class ClientAddressChecks(NodeIdentity identity, TimeProvider clock)
 {
     /// <summary>A proxy may alternate between its servers, so a single address gets several logins.</summary>
     private const int MinLogins = 3;
@@ -62,7 +63,7 @@ internal sealed class ClientAddressChecks(FeatureContext agent)
         {
             var probe = ProbeAsync(address);
             var logins = addresses.Length == 1 ? MinLogins : 1;
-            var fault = await login.CheckAsync(address, logins, check.Commands, agent.Clock);
+            var fault = await login.CheckAsync(address, logins, check.Commands, clock);
             return await probe ?? fault;
         }
     }
@@ -93,8 +94,8 @@ internal sealed class ClientAddressChecks(FeatureContext agent)
 
     private async Task<IEnumerable<Finding>> CheckCertificateAsync(SqlAddress address)
     {
-        var (name, now) = ($"at the applications' address {address}", agent.Clock.GetUtcNow());
-        var expiry = await ServerCertificateProbe.GetExpiryAsync(new($"postgres://{address}"), tls: null, agent.Clock);
+        var (name, now) = ($"at the applications' address {address}", clock.GetUtcNow());
+        var expiry = await ServerCertificateProbe.GetExpiryAsync(new($"postgres://{address}"), tls: null, clock);
         return CertificateValidity
             .Check(name, expiry ?? DateTimeOffset.MaxValue, now, AdviceCommands.ShowPoolerStatus())
             .Select(finding => finding with { Question = expiry <= now ? Question.Writes : Question.Security });
@@ -102,10 +103,10 @@ internal sealed class ClientAddressChecks(FeatureContext agent)
 
     private SqlAddress[] GetAddresses(CheckContext check) =>
         ClientAddressSchema.Addresses.Read(check.Options.Local.Root)
-        ?? (SqlAddress.FromConnUrl(agent.Identity.ProxyUrl) is { } proxy ? [proxy] : []);
+        ?? (SqlAddress.FromConnUrl(identity.ProxyUrl) is { } proxy ? [proxy] : []);
 
     private async Task<Finding?> ProbeAsync(SqlAddress address) =>
-        await ClientProbe.FindErrorAsync(address, agent.Clock) is { } error
+        await ClientProbe.FindErrorAsync(address, clock) is { } error
             ? FindingCatalog.ClientAddressDown.Critical(
                 $"the applications' address {address} does not lead to PostgreSQL",
                 error,

@@ -5,16 +5,16 @@ using HaAgent.Features.Routing.PgBouncer;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
-using HaAgent.Postgres;
 using HaAgent.Postgres.Configuration.Settings;
+using HaAgent.Postgres.Server.Monitoring;
 
 namespace HaAgent.Features.Health.Checks;
 
 /// <summary>The checks of the local server and of its log.</summary>
-internal sealed class ServerChecks(LocalPostgresServer postgres)
+internal sealed class ServerChecks(ServerClient postgres)
 {
-    private readonly LogChecks _log = new PostgresDoctor(postgres.Context).Log;
-    private readonly ServerChecker _checker = new PostgresDoctor(postgres.Context).Checker;
+    private readonly LogChecks _log = new(postgres);
+    private readonly ServerChecker _checker = new(postgres);
 
     public NodeCheck[] All =>
         [
@@ -25,7 +25,7 @@ internal sealed class ServerChecks(LocalPostgresServer postgres)
                 _checker.CheckSessionsAsync(Describe(context), () => CountLoggedErrors(context))
             )
             {
-                AppliesTo = _ => postgres.Latest.InRecovery == false,
+                AppliesTo = _ => postgres.Readings.Latest.InRecovery == false,
             },
             new("a new login", Question.Writes, CheckSchedule.Login, LogInAsync)
             {
@@ -52,7 +52,7 @@ internal sealed class ServerChecks(LocalPostgresServer postgres)
         ];
 
     private bool IsUp(CheckContext context) =>
-        postgres.Latest.IsRunning && context.Status.State == PostgresState.Running;
+        postgres.Readings.Latest.IsRunning && context.Status.State == PostgresState.Running;
 
     private IEnumerable<Finding> ReadLog(CheckContext context)
     {
@@ -74,8 +74,7 @@ internal sealed class ServerChecks(LocalPostgresServer postgres)
 
     /// <remarks>On a replica, only a failed login is reported.</remarks>
     private async Task<IEnumerable<Finding>> LogInAsync(CheckContext context) =>
-        await new PostgresDoctor(postgres.Context).Logins.CheckLocalAsync() is { } finding
-        && (context.IsLeader || finding.IsFault)
+        await new LoginProbe(postgres).CheckLocalAsync() is { } finding && (context.IsLeader || finding.IsFault)
             ? [finding.ForRole(context.IsLeader)]
             : [];
 

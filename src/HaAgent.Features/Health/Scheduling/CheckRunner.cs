@@ -6,34 +6,42 @@ using HaAgent.Model.Findings;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.Connections.Sql;
+using HaAgent.Runtime.Status;
 
 namespace HaAgent.Features.Health.Scheduling;
 
 /// <summary>Runs this member's checks, apart from the HA loop. See docs/adr/0085-measure-outcomes.md.</summary>
-internal sealed class CheckRunner(IEnumerable<NodeCheck> checks, FeatureContext agent)
+internal sealed class CheckRunner(
+    IEnumerable<NodeCheck> checks,
+    AgentOptions startupOptions,
+    StatusCache statuses,
+    TimeProvider clock
+) : IReloadable
 {
     /// <summary>Well below the two seconds that a client waits for a member's report.</summary>
     private static readonly TimeSpan MaxReportDelay = TimeSpan.FromMilliseconds(400);
 
-    private readonly List<ScheduledCheck> _checks = [.. checks.Select(check => new ScheduledCheck(check, agent.Clock))];
-    private readonly ServingLeader _leader = new(agent.Status, agent.Clock);
+    private readonly List<ScheduledCheck> _checks = [.. checks.Select(check => new ScheduledCheck(check, clock))];
+    private readonly ServingLeader _leader = new(statuses, clock);
     private readonly ConcurrentDictionary<NodeName, Member> _knownMembers = [];
-    private volatile AgentOptions _options = agent.Options;
+    private volatile AgentOptions _options = startupOptions;
     private int _reloadCount;
 
     /// <summary>The local configuration as of the last reload.</summary>
     public AgentOptions Options => _options;
 
-    public void ApplyOptions(AgentOptions reloaded)
+    public bool UsesCredentials => true;
+
+    public void Apply(AgentOptions options)
     {
-        _options = reloaded;
+        _options = options;
         Interlocked.Increment(ref _reloadCount);
     }
 
     /// <summary>Returns the input of the checks; null until the HA loop has published a status.</summary>
     public CheckContext? CreateContext()
     {
-        if (agent.Status.Latest is not { } status)
+        if (statuses.Latest is not { } status)
         {
             return null;
         }
@@ -78,12 +86,12 @@ internal sealed class CheckRunner(IEnumerable<NodeCheck> checks, FeatureContext 
         if (refreshes)
         {
             await RunDueAsync(isRead: true)
-                .WaitAsync(MaxReportDelay, agent.Clock)
+                .WaitAsync(MaxReportDelay, clock)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         // A DCS server that drops packets delays the very check that would report it, so the last result may be old.
-        var now = Instant.Now(agent.Clock);
+        var now = Instant.Now(clock);
         return
         [
             .. from finding in GetFindings()

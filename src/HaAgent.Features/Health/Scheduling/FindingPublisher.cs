@@ -11,8 +11,13 @@ namespace HaAgent.Features.Health.Scheduling;
 /// Runs the checks in the background, logs the findings that last, and passes them to the HA loop, which reports them
 /// in the member key, the metrics and the events.
 /// </summary>
-internal sealed partial class FindingPublisher(FeatureContext agent, CheckRunner checks, HttpPeerClient peers)
-    : BackgroundService
+internal sealed partial class FindingPublisher(
+    StatusCache statuses,
+    TimeProvider clock,
+    ILoggerFactory logs,
+    CheckRunner checks,
+    HttpPeerClient peers
+) : BackgroundService
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
 
@@ -28,8 +33,8 @@ internal sealed partial class FindingPublisher(FeatureContext agent, CheckRunner
         FindingCatalog.WalNotSaved,
     ];
 
-    private readonly ILogger _logger = agent.Log.CreateLogger("HaAgent.Findings");
-    private readonly ScheduledCheck _clusterCheck = new(ClusterCheck.Create(peers, agent.Clock), agent.Clock);
+    private readonly ILogger _logger = logs.CreateLogger("HaAgent.Findings");
+    private readonly ScheduledCheck _clusterCheck = new(ClusterCheck.Create(peers, clock), clock);
     private List<Finding> _previous = [];
     private List<Finding> _loggedWaits = [];
 
@@ -39,8 +44,8 @@ internal sealed partial class FindingPublisher(FeatureContext agent, CheckRunner
         {
             try
             {
-                var hasNewFinding = _previous.Count > agent.Status.CheckFindings.Count;
-                await Task.Delay(hasNewFinding ? ConfirmationDelay : Interval, agent.Clock, stoppingToken);
+                var hasNewFinding = _previous.Count > statuses.CheckFindings.Count;
+                await Task.Delay(hasNewFinding ? ConfirmationDelay : Interval, clock, stoppingToken);
                 await PublishAsync().WaitAsync(stoppingToken);
             }
             catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
@@ -79,13 +84,13 @@ internal sealed partial class FindingPublisher(FeatureContext agent, CheckRunner
             .Select(finding => finding with { Detail = null })
             .ToList();
         var lasting = current.IntersectBy(_previous.Select(GetKey), GetKey).ToList();
-        foreach (var finding in lasting.ExceptBy(agent.Status.CheckFindings.Select(GetKey), GetKey))
+        foreach (var finding in lasting.ExceptBy(statuses.CheckFindings.Select(GetKey), GetKey))
         {
             var printable = finding.ToPrintable();
             LogFinding(_logger, printable, printable.Advice, printable.Command);
         }
 
-        (_previous, agent.Status.CheckFindings) = (current, lasting);
+        (_previous, statuses.CheckFindings) = (current, lasting);
     }
 
     /// <summary>The HA loop logs why it waits, but not the command that ends the wait.</summary>

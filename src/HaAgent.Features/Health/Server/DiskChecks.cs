@@ -23,12 +23,12 @@ public sealed class DiskChecks
         AttributesToSkip = FileAttributes.ReparsePoint,
     };
 
-    private readonly ServerContext _context;
+    private readonly ServerSettings _context;
 
     /// <summary>Adding up the files is expensive, so it is repeated only when the used percentage changes.</summary>
     private readonly Dictionary<ulong, (long Percent, string Text)> _contentsByDevice = [];
 
-    internal DiskChecks(ServerContext context) => _context = context;
+    internal DiskChecks(ServerSettings context) => _context = context;
 
     /// <summary>Returns the findings as they apply to a leader. May block on a disk.</summary>
     public IEnumerable<Finding> Run()

@@ -13,13 +13,13 @@ public sealed class LogChecks
 {
     private const string Preload = "shared_preload_libraries";
 
-    private readonly ServerContext _context;
+    private readonly ServerClient _context;
     private readonly LogClassifier _classifier = new(LogRule.Server);
 
     /// <summary>The postmaster's output, and then the logging collector's file if there is one.</summary>
     private List<LogTail> _files = [];
 
-    internal LogChecks(ServerContext context) => _context = context;
+    internal LogChecks(ServerClient context) => _context = context;
 
     /// <inheritdoc cref="LogClassifier.ArchiveError"/>
     public string? ArchiveError => _classifier.ArchiveError;

@@ -15,9 +15,9 @@ public sealed class LoginProbe
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
 
-    private readonly ServerContext _context;
+    private readonly ServerClient _context;
 
-    internal LoginProbe(ServerContext context) => _context = context;
+    internal LoginProbe(ServerClient context) => _context = context;
 
     /// <summary>
     /// Opens a new session on the local server, because open sessions do not notice that logins fail.

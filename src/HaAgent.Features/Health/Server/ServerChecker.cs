@@ -60,11 +60,11 @@ public sealed class ServerChecker
         ServerAccessChecks.BypassedRules,
     ];
 
-    private readonly ServerContext _context;
+    private readonly ServerClient _context;
     private readonly CommitProgress _commits = new();
     private readonly UnarchivedCommits _unarchived;
 
-    internal ServerChecker(ServerContext context)
+    internal ServerChecker(ServerClient context)
     {
         _context = context;
         _unarchived = new(Path.Join(context.DataDirectory, "pg_wal"));

@@ -16,9 +16,9 @@ public sealed class ServerFileReader
 {
     private const int MaxTailBytes = 256 * 1024;
 
-    private readonly ServerContext _context;
+    private readonly ServerSettings _context;
 
-    internal ServerFileReader(ServerContext context) => _context = context;
+    internal ServerFileReader(ServerSettings context) => _context = context;
 
     /// <summary>Returns the certificate files that the server uses for TLS, by parameter name.</summary>
     public IEnumerable<(string Setting, string Path)> FindCertificates() =>

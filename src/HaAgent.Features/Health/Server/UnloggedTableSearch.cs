@@ -5,7 +5,7 @@ using Npgsql;
 namespace HaAgent.Features.Health.Server;
 
 /// <summary>Finds the unlogged tables in all databases of the local server, within about ten seconds.</summary>
-internal sealed class UnloggedTableSearch(ServerContext context)
+internal sealed class UnloggedTableSearch(ServerClient context)
 {
     private const int MaxExamples = 5;
 

@@ -2,23 +2,27 @@ using System.Text.Json.Nodes;
 using HaAgent.Features.Health.Checks;
 using HaAgent.Features.Health.Scheduling;
 using HaAgent.Features.Routing.PgBouncer;
+using HaAgent.Hosting.Events;
 using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Options;
 using HaAgent.Hosting.Rest.Metrics;
 using HaAgent.Model.Findings;
+using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Postgres.Connections.Sql;
 using HaAgent.Runtime.Ports;
 using HaAgent.Runtime.Status;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Features.Routing.FloatingIp;
 
 /// <summary>The floating IP addresses of the primary; see docs/configure/floating-ip.md.</summary>
 internal sealed class FloatingIpFeature : IAgentFeature
 {
+    private const string Subject = "the floating IP address";
+
     public IEnumerable<SettingSection> Sections => [FloatingIpSchema.Section];
 
     public Task CheckAsync(FeatureCheck check, CancellationToken cancellationToken)
@@ -32,37 +36,35 @@ internal sealed class FloatingIpFeature : IAgentFeature
         return Task.CompletedTask;
     }
 
-    public void AddServices(IServiceCollection services, FeatureContext agent)
+    public void AddServices(IServiceCollection services)
     {
-        var logger = agent.Log.CreateLogger("HaAgent.FloatingIp");
-        var addresses = new FloatingIpService(agent.Status, agent.Events.Routing, agent.Clock, logger);
-        services.AddSingleton<IFloatingIp>(addresses);
+        services.AddSingleton(provider => new FloatingIpService(
+            provider.GetRequiredService<StatusCache>(),
+            provider.GetRequiredService<RoutingProgress>(),
+            provider.GetRequiredService<TimeProvider>(),
+            provider.GetRequiredService<ILoggerFactory>().CreateLogger("HaAgent.FloatingIp")
+        ));
+        services.AddSingleton<IFloatingIp>(provider => provider.GetRequiredService<FloatingIpService>());
         services.AddSingleton<FeatureMetrics>(WriteMetrics);
-        services.AddSingleton<IHostedService>(new FeatureService(agent, Apply, StopAsync));
-
-        const string Subject = "the floating IP address";
-
-        services.AddSingleton(
-            new NodeCheck(Subject, Question.Writes, CheckSchedule.Continuous, check =>
-                CheckAddressesAsync(check, addresses.Problem, agent.Clock)
-            )
-            {
-                AppliesTo = check => GetAddresses(check.Options.Features).Count > 0,
-                MayBlock = false,
-            }
+        services.AddSingleton<ConfiguredAddresses>().AddReloadable<ConfiguredAddresses>();
+        services.AddSingleton(provider =>
+            CreateCheck(provider.GetRequiredService<FloatingIpService>(), provider.GetRequiredService<TimeProvider>())
         );
         services.AddSingleton(
             new NodeCheck(Subject, Question.Writes, CheckSchedule.Rare, check =>
                 Task.FromResult(CheckSubnets(check.Options.Features))
             )
         );
-
-        void Apply(AgentOptions options) => addresses.ApplyOptions([.. GetAddresses(options.Features)]);
-
-        // A primary that keeps running also keeps its addresses for the next agent, until their lifetime ends.
-        ValueTask StopAsync() =>
-            agent.Postgres.Latest.IsRunning ? ValueTask.CompletedTask : new(addresses.RemoveAsync());
     }
+
+    private static NodeCheck CreateCheck(FloatingIpService addresses, TimeProvider clock) =>
+        new(Subject, Question.Writes, CheckSchedule.Continuous, check =>
+            CheckAddressesAsync(check, addresses.Problem, clock)
+        )
+        {
+            AppliesTo = check => GetAddresses(check.Options.Features).Count > 0,
+            MayBlock = false,
+        };
 
     private static async Task<IEnumerable<Finding>> CheckAddressesAsync(
         CheckContext check,
@@ -129,5 +131,14 @@ internal sealed class FloatingIpFeature : IAgentFeature
                 reading.IsHeld
             );
         }
+    }
+
+    private sealed class ConfiguredAddresses(FloatingIpService addresses, IServerProbe postgres) : IReloadable
+    {
+        public void Apply(AgentOptions options) => addresses.ApplyOptions([.. GetAddresses(options.Features)]);
+
+        // A primary that keeps running also keeps its addresses for the next agent, until their lifetime ends.
+        public ValueTask StopAsync() =>
+            postgres.Latest.IsRunning ? ValueTask.CompletedTask : new(addresses.RemoveAsync());
     }
 }

@@ -2,15 +2,17 @@ using System.Net.Sockets;
 using HaAgent.Configuration.Options;
 using HaAgent.Features.Health.Checks;
 using HaAgent.Features.Health.Scheduling;
+using HaAgent.Hosting.Events;
 using HaAgent.Hosting.Extensibility;
-using HaAgent.Hosting.Options;
+using HaAgent.Hosting.Settings;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Postgres.Configuration.Settings;
+using HaAgent.Runtime.Status;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Features.Routing.HaProxy;
 
@@ -54,44 +56,50 @@ internal sealed class HaProxyFeature : IAgentFeature
         }
     }
 
-    public void AddServices(IServiceCollection services, FeatureContext agent)
+    public void AddServices(IServiceCollection services)
     {
-        var logger = agent.Log.CreateLogger("HaAgent.HaProxy");
-        var router = new HaProxyRouter(
-            agent.Identity,
-            agent.Status,
-            agent.Settings.SetHaProxyUsage,
-            agent.Clock,
-            logger
+        services.AddSingleton(provider => new HaProxyRouter(
+            provider.GetRequiredService<NodeIdentity>(),
+            provider.GetRequiredService<StatusCache>(),
+            provider.GetRequiredService<SettingsSource>().SetHaProxyUsage,
+            provider.GetRequiredService<TimeProvider>(),
+            provider.GetRequiredService<ILoggerFactory>().CreateLogger("HaAgent.HaProxy")
         )
         {
-            Progress = agent.Events.Routing,
-        };
-        services.AddSingleton<IHostedService>(new FeatureService(agent, Apply, router.DisposeAsync));
-
-        services.AddSingleton(
-            new NodeCheck("HAProxy", Question.Writes, CheckSchedule.Periodic, CheckRoutesAsync) { MayBlock = false }
+            Progress = provider.GetRequiredService<RoutingProgress>(),
+        });
+        services.AddReloadable<HaProxyRouter>();
+        services.AddSingleton(provider =>
+            CreateCheck(provider.GetRequiredService<HaProxyRouter>(), provider.GetRequiredService<TimeProvider>())
         );
+    }
 
-        // Every member asks, because a socket may be reachable only from its own host.
-        async Task<IEnumerable<Finding>> CheckRoutesAsync(CheckContext check)
+    private static NodeCheck CreateCheck(HaProxyRouter router, TimeProvider clock) =>
+        new("HAProxy", Question.Writes, CheckSchedule.Periodic, check => CheckRoutesAsync(check, router, clock))
         {
-            var options = check.Options.Features.Find<HaProxyOptions>()!;
-            var findings = check.Status.LastCluster?.FindMember(check.Status.Name) is { } self
-                ? await HaProxyFindings.CollectAsync(options, self, check.ServingLeader, agent.Clock)
-                : [];
+            MayBlock = false,
+        };
 
-            // Other hosts may have a HAProxy too. The leader then measures whether any of them accepts connections.
-            var hasOtherProxies =
-                ClientAddressSchema.Addresses.Read(check.Options.Local.Root)?.Length > options.Sockets.Length;
-            return findings
-                .Select(finding =>
-                    hasOtherProxies && !HaProxyFindings.HoldsClients(finding) ? finding.AtMostWarning() : finding
-                )
-                .Append(router.ListenProblem)
-                .OfType<Finding>();
-        }
+    // Every member asks, because a socket may be reachable only from its own host.
+    private static async Task<IEnumerable<Finding>> CheckRoutesAsync(
+        CheckContext check,
+        HaProxyRouter router,
+        TimeProvider clock
+    )
+    {
+        var options = check.Options.Features.Find<HaProxyOptions>()!;
+        var findings = check.Status.LastCluster?.FindMember(check.Status.Name) is { } self
+            ? await HaProxyFindings.CollectAsync(options, self, check.ServingLeader, clock)
+            : [];
 
-        void Apply(AgentOptions options) => router.Apply(options.Features.Find<HaProxyOptions>()!, options.Rest);
+        // Other hosts may have a HAProxy too. The leader then measures whether any of them accepts connections.
+        var hasOtherProxies =
+            ClientAddressSchema.Addresses.Read(check.Options.Local.Root)?.Length > options.Sockets.Length;
+        return findings
+            .Select(finding =>
+                hasOtherProxies && !HaProxyFindings.HoldsClients(finding) ? finding.AtMostWarning() : finding
+            )
+            .Append(router.ListenProblem)
+            .OfType<Finding>();
     }
 }

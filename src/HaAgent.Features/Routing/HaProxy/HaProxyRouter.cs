@@ -1,6 +1,8 @@
 using System.Net.Sockets;
 using HaAgent.Configuration.Options;
 using HaAgent.Hosting.Events;
+using HaAgent.Hosting.Extensibility;
+using HaAgent.Hosting.Options;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
@@ -18,7 +20,7 @@ internal sealed class HaProxyRouter(
     Action<HaProxyUsage> report,
     TimeProvider clock,
     ILogger log
-) : IAsyncDisposable
+) : IReloadable, IAsyncDisposable
 {
     private static readonly TimeSpan BindRetryInterval = TimeSpan.FromSeconds(5);
 
@@ -32,6 +34,10 @@ internal sealed class HaProxyRouter(
 
     /// <summary>Why the port of the agent check is not open; null if it is open or not configured.</summary>
     public Finding? ListenProblem { get; private set; }
+
+    void IReloadable.Apply(AgentOptions options) => Apply(options.Features.Find<HaProxyOptions>()!, options.Rest);
+
+    ValueTask IReloadable.StopAsync() => DisposeAsync();
 
     /// <summary>Replaces the settings. Returns at once, and logs any problem later.</summary>
     public void Apply(HaProxyOptions options, RestApiOptions rest)

@@ -1,6 +1,10 @@
 using HaAgent.Configuration.Local;
 using HaAgent.Hosting.Extensibility;
+using HaAgent.Hosting.Options;
+using HaAgent.Postgres;
+using HaAgent.Runtime.Status;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace HaAgent.Features.Routing.Kubernetes;
 
@@ -13,34 +17,49 @@ internal sealed class KubernetesServiceFeature : IAgentFeature
 {
     private static readonly TimeSpan ServiceUpdateTime = TimeSpan.FromSeconds(5);
 
-    public void AddServices(IServiceCollection services, FeatureContext agent)
+    public void AddServices(IServiceCollection services) => services.AddHostedService<DemotionWatcher>();
+
+    private sealed class DemotionWatcher(
+        AgentOptions startupOptions,
+        StatusCache statuses,
+        LocalPostgresServer postgres,
+        TimeProvider clock
+    ) : IHostedService
     {
-        if (DcsSections.Find(agent.Options.Local.Root) is not (DcsSections.Kubernetes, _))
+        private bool _wasPrimary;
+
+        public Task StartAsync(CancellationToken cancellationToken)
         {
-            return;
+            if (DcsSections.Find(startupOptions.Local.Root) is (DcsSections.Kubernetes, _))
+            {
+                statuses.Published += OnPublished;
+            }
+
+            return Task.CompletedTask;
         }
 
-        var wasPrimary = false;
-        agent.Status.Published += status =>
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        private void OnPublished(NodeStatus status)
         {
             if (status.IsLeader(status.PublishedAt))
             {
-                wasPrimary |= status.Postgres.InRecovery == false;
+                _wasPrimary |= status.Postgres.InRecovery == false;
             }
-            else if (wasPrimary && status.Cluster?.Leader is { } leader && leader.Name != status.Name)
+            else if (_wasPrimary && status.Cluster?.Leader is { } leader && leader.Name != status.Name)
             {
-                wasPrimary = false;
-                _ = Task.Run(() => DisconnectClientsAsync(agent));
+                _wasPrimary = false;
+                _ = Task.Run(DisconnectClientsAsync);
             }
-        };
-    }
+        }
 
-    private static async Task DisconnectClientsAsync(FeatureContext agent)
-    {
-        await Task.Delay(ServiceUpdateTime, agent.Clock);
-        if (agent.Postgres.Latest.InRecovery == true)
+        private async Task DisconnectClientsAsync()
         {
-            await agent.Postgres.DisconnectStandbyClientsAsync();
+            await Task.Delay(ServiceUpdateTime, clock);
+            if (postgres.Latest.InRecovery == true)
+            {
+                await postgres.DisconnectStandbyClientsAsync();
+            }
         }
     }
 }

@@ -1,14 +1,16 @@
 using HaAgent.Features.Health.Scheduling;
 using HaAgent.Hosting.AgentProcess;
+using HaAgent.Hosting.Events;
 using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Options;
 using HaAgent.Hosting.Rest.Metrics;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
 using HaAgent.Runtime.Ports;
 using HaAgent.Runtime.Status;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Features.Routing.PgBouncer;
 
@@ -33,37 +35,43 @@ internal sealed class PgBouncerFeature : IAgentFeature
         check.Findings.AddRange(findings);
     }
 
-    public void AddServices(IServiceCollection services, FeatureContext agent)
+    public void AddServices(IServiceCollection services)
     {
-        var logger = agent.Log.CreateLogger(PgBouncerLog.Category);
-        var context = new PoolerContext(agent.Dcs, agent.Status, agent.Clock, logger)
+        services.AddSingleton(provider => new PoolerContext(
+            provider.GetRequiredService<IDcs>(),
+            provider.GetRequiredService<StatusCache>(),
+            provider.GetRequiredService<TimeProvider>(),
+            provider.GetRequiredService<ILoggerFactory>().CreateLogger(PgBouncerLog.Category)
+        )
         {
-            Progress = agent.Events.Routing,
-            OutageMark = new(agent.Options.Postgres.Scope),
-        };
-        var poolers = new PgBouncerService(context);
-        var log = new PoolerLogCheck();
-        var monitor = new PoolerMonitor(context, poolers, agent.Postgres);
-        services.AddSingleton(
-            new NodeCheck("PgBouncer", Question.Writes, CheckSchedule.Continuous, monitor.RunAsync) { MayBlock = false }
-        );
-        services.AddSingleton(
-            new NodeCheck("PgBouncer's log", Question.Writes, CheckSchedule.Continuous, ReadLogAsync)
-            {
-                AppliesTo = _ => poolers.LocalLogFile is ['/', ..],
-            }
-        );
-        services.AddSingleton(poolers);
-        services.AddSingleton<IConnectionPoolers>(poolers);
+            Progress = provider.GetRequiredService<RoutingProgress>(),
+            OutageMark = new(provider.GetRequiredService<AgentOptions>().Postgres.Scope),
+        });
+        services.AddSingleton<PgBouncerService>().AddReloadable<PgBouncerService>().AddSingleton<PoolerMonitor>();
+        services.AddSingleton<IConnectionPoolers>(provider => provider.GetRequiredService<PgBouncerService>());
         services.AddSingleton<FeatureMetrics>(WriteMetrics);
-        services.AddSingleton<IHostedService>(
-            new FeatureService(agent, Apply, poolers.DisposeAsync) { UsesCredentials = true }
+        services.AddSingleton(provider => CreateCheck(provider.GetRequiredService<PoolerMonitor>()));
+        services.AddSingleton(provider =>
+            CreateLogCheck(
+                provider.GetRequiredService<PgBouncerService>(),
+                provider.GetRequiredService<PoolerContext>()
+            )
         );
+    }
+
+    private static NodeCheck CreateCheck(PoolerMonitor monitor) =>
+        new("PgBouncer", Question.Writes, CheckSchedule.Continuous, monitor.RunAsync) { MayBlock = false };
+
+    private static NodeCheck CreateLogCheck(PgBouncerService poolers, PoolerContext context)
+    {
+        var log = new PoolerLogCheck();
+        return new("PgBouncer's log", Question.Writes, CheckSchedule.Continuous, ReadLogAsync)
+        {
+            AppliesTo = _ => poolers.LocalLogFile is ['/', ..],
+        };
 
         Task<IEnumerable<Finding>> ReadLogAsync(CheckContext check) =>
             Task.FromResult(poolers.LocalLogFile is ['/', ..] path ? log.Run(path, check.Commands, context.Now) : []);
-
-        void Apply(AgentOptions options) => poolers.Apply(options.Features.Find<PgBouncerOptions>());
     }
 
     private static void WriteMetrics(MetricsWriter metrics, NodeStatus status)

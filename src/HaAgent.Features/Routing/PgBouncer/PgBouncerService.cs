@@ -1,5 +1,6 @@
 using HaAgent.Core.Node;
 using HaAgent.Hosting.Extensibility;
+using HaAgent.Hosting.Options;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Diagnosis;
 using HaAgent.Model.Findings;
@@ -13,7 +14,7 @@ namespace HaAgent.Features.Routing.PgBouncer;
 /// <c>--follow-leader</c> both use it. It does nothing until it receives options.
 /// </summary>
 /// <remarks>All work runs on the thread pool, and the HA loop waits only for <see cref="PauseAsync"/>.</remarks>
-internal sealed class PgBouncerService : IConnectionPoolers, IAsyncDisposable
+internal sealed class PgBouncerService : IConnectionPoolers, IReloadable, IAsyncDisposable
 {
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(1);
 
@@ -57,6 +58,12 @@ internal sealed class PgBouncerService : IConnectionPoolers, IAsyncDisposable
     public PgBouncerOptions? Options => _options;
 
     public bool CanPause => _options is { PausesPoolers: true };
+
+    bool IReloadable.UsesCredentials => true;
+
+    void IReloadable.Apply(AgentOptions options) => Apply(options.Features.Find<PgBouncerOptions>());
+
+    ValueTask IReloadable.StopAsync() => DisposeAsync();
 
     /// <summary>Applies the options at startup or after a reload.</summary>
     /// <param name="options">Null turns the service off. A pause that is in progress is still finished.</param>
@@ -112,6 +119,12 @@ internal sealed class PgBouncerService : IConnectionPoolers, IAsyncDisposable
     /// </summary>
     public async ValueTask DisposeAsync()
     {
+        // The container disposes the service again after the host has stopped it.
+        if (_stopping.IsCancellationRequested)
+        {
+            return;
+        }
+
         if (_probing is { } probing)
         {
             await WaitAtMostAsync(_pausing, ExitTimeout);

@@ -4,7 +4,7 @@ using HaAgent.Postgres.Server.Monitoring;
 namespace HaAgent.Features.Runbooks.Backup;
 
 /// <summary>Observes whether the primary's WAL reaches the archive. See <c>IBackups</c> for the contract.</summary>
-internal sealed class ArchiveCheck(ServerContext context, BackupTool tool)
+internal sealed class ArchiveCheck(ServerClient context, BackupTool tool)
 {
     private const string IsConfigured = """
         SELECT current_setting('archive_mode') <> 'off'

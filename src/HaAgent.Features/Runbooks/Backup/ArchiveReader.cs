@@ -8,7 +8,7 @@ namespace HaAgent.Features.Runbooks.Backup;
 /// <summary>Fetches files from the WAL archive into a temporary directory, which disposal removes.</summary>
 /// <param name="command">A <c>restore_command</c>.</param>
 /// <param name="data">The data directory in which the command runs.</param>
-internal sealed class ArchiveReader(ServerContext context, string command, string data) : IDisposable
+internal sealed class ArchiveReader(ServerClient context, string command, string data) : IDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
 

@@ -1,16 +1,18 @@
 using HaAgent.Features.Health.Scheduling;
 using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Rest.Metrics;
+using HaAgent.Hosting.Settings;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;
+using HaAgent.Postgres.Server.Monitoring;
 using HaAgent.Runtime.Status;
 
 namespace HaAgent.Features.Runbooks.Backup;
 
 /// <summary>On the leader, judges the last backup in the repository, and the last restore test.</summary>
-internal sealed class BackupCheck(FeatureContext agent)
+internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres, TimeProvider clock)
 {
     /// <summary>A check must end within 7 s. The judgment of a large repository continues in the background.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
@@ -28,7 +30,7 @@ internal sealed class BackupCheck(FeatureContext agent)
 
     public async Task<IEnumerable<Finding>> RunAsync(CheckContext check)
     {
-        var tool = new BackupTool(agent.Postgres.Context, check.Options.Local.Root);
+        var tool = new BackupTool(postgres, check.Options.Local.Root);
         if (!check.IsLeader || !tool.CanList)
         {
             _latest = null;
@@ -84,7 +86,7 @@ internal sealed class BackupCheck(FeatureContext agent)
 
     private async Task<List<BackupVerdict>> JudgeAsync(BackupTool tool)
     {
-        var (now, timeout) = (agent.Clock.GetUtcNow(), Task.Delay(MaxWait, agent.Clock));
+        var (now, timeout) = (clock.GetUtcNow(), Task.Delay(MaxWait, clock));
         var backups = await tool.ListAsync(CancellationToken.None);
         if (backups is not [.., var last])
         {
@@ -122,9 +124,9 @@ internal sealed class BackupCheck(FeatureContext agent)
 
     private async Task<TimeSpan> MeasureAsync(Task work)
     {
-        var start = agent.Clock.GetTimestamp();
+        var start = clock.GetTimestamp();
         await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return agent.Clock.GetElapsedTime(start);
+        return clock.GetElapsedTime(start);
     }
 
     private Finding JudgeAge(DateTimeOffset time, CheckContext check) =>
@@ -140,7 +142,7 @@ internal sealed class BackupCheck(FeatureContext agent)
     private Finding JudgeTest(OperationRecords? record, CheckContext check)
     {
         var command = check.Commands.VerifyBackup();
-        var isScheduled = BackupScheduleSchema.Verify.ReadOrDefault(agent.Settings.Dynamic) is not null;
+        var isScheduled = BackupScheduleSchema.Verify.ReadOrDefault(settings.Dynamic) is not null;
         return record switch
         {
             { Backups.VerifyObstacle: { } obstacle } when isScheduled => FindingCatalog.RestoreTestOld.Warning(
@@ -169,10 +171,9 @@ internal sealed class BackupCheck(FeatureContext agent)
     }
 
     private bool IsOld(DateTimeOffset time, CheckContext check) =>
-        agent.Clock.GetUtcNow() - time > BackupSchema.MaxAge.Read(check.Options.Local.Root);
+        clock.GetUtcNow() - time > BackupSchema.MaxAge.Read(check.Options.Local.Root);
 
-    private string FormatAge(DateTimeOffset time) =>
-        Quantities.FormatSeconds((agent.Clock.GetUtcNow() - time).TotalSeconds);
+    private string FormatAge(DateTimeOffset time) => Quantities.FormatSeconds((clock.GetUtcNow() - time).TotalSeconds);
 
     private sealed record Judgment(
         string LastLabel,

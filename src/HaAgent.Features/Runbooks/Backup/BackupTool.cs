@@ -29,10 +29,10 @@ public sealed partial class BackupTool : IBackups
     /// <summary>The first version of pgBackRest that can send a backup to a repository host.</summary>
     private static readonly Version RemoteBackupVersion = new(2, 55);
 
-    private readonly ServerContext _context;
+    private readonly ServerClient _context;
     private readonly JsonObject _settings;
 
-    internal BackupTool(ServerContext context, JsonObject settings) => (_context, _settings) = (context, settings);
+    internal BackupTool(ServerClient context, JsonObject settings) => (_context, _settings) = (context, settings);
 
     public bool CanList => (BackupSchema.List.Read(_settings) ?? FindPgBackRest()) is not null;
 

@@ -15,7 +15,7 @@ namespace HaAgent.Features.Runbooks.Backup;
 /// <remarks>It lists only the directories that the judged backups need, each of them once. Not thread-safe.</remarks>
 /// <param name="backups">All backups of the cluster, the oldest first.</param>
 internal sealed partial class RepositoryReader(
-    ServerContext context,
+    ServerClient context,
     BackupTool tool,
     BackupInfo[] backups,
     ExpectedWal expected
@@ -33,7 +33,7 @@ internal sealed partial class RepositoryReader(
     /// <summary>Returns what the local server expects. Call it before the archive is listed.</summary>
     /// <param name="known">The timeline to follow if the server reports no later one.</param>
     public static async Task<ExpectedWal> AskServerAsync(
-        ServerContext context,
+        ServerClient context,
         Timeline known,
         CancellationToken cancellationToken
     )
@@ -100,7 +100,7 @@ internal sealed partial class RepositoryReader(
     }
 
     /// <summary>Does not use <c>pg_stat_archiver</c>, which a crash resets, and which names only one file.</summary>
-    private static async Task<ExpectedWal?> AskPrimaryAsync(ServerContext context, CancellationToken cancellationToken)
+    private static async Task<ExpectedWal?> AskPrimaryAsync(ServerClient context, CancellationToken cancellationToken)
     {
         const string Position =
             "SELECT pg_walfile_name(pg_current_wal_flush_lsn()), pg_current_wal_flush_lsn()::text WHERE NOT pg_is_in_recovery()";

@@ -19,7 +19,7 @@ namespace HaAgent.Features.Runbooks.Cutover;
 /// its preconditions on the disk, and throws <see cref="StepFailedException"/> if they do not hold, so no sequence of
 /// calls deletes the last copy of the data.
 /// </remarks>
-internal sealed class DataExchange(ServerContext context, long generation)
+internal sealed class DataExchange(ServerStorage context, long generation)
 {
     /// <summary>This directory stays in place, because it is often a mount point.</summary>
     public const string TemporaryStatistics = "pg_stat_tmp";
@@ -95,7 +95,7 @@ internal sealed class DataExchange(ServerContext context, long generation)
     private string DirectoryList => Path.Join(Root, "directories");
 
     /// <summary>Returns whether a server on the data directory accepts a new connection.</summary>
-    public static async Task<bool> IsServerRunningAsync(ServerContext context)
+    public static async Task<bool> IsServerRunningAsync(ServerStorage context)
     {
         if (context.Postmaster.Process is not ServerProcess.Running)
         {

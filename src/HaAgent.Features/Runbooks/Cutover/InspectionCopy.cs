@@ -17,7 +17,7 @@ namespace HaAgent.Features.Runbooks.Cutover;
 /// A paused recovery holds the exclusive locks of those transactions, and only a promotion releases them. The original
 /// must stay in recovery: its timeline ID is chosen at the cutover, and it must keep its prepared transactions.
 /// </remarks>
-internal sealed class InspectionCopy(ServerContext context, PrivateServer original)
+internal sealed class InspectionCopy(ServerStorage context, PrivateServer original)
 {
     private const string Suffix = "-inspection";
     private const string SpaceRemedy = "free some space, or choose another member with --member";

@@ -18,7 +18,7 @@ namespace HaAgent.Features.Runbooks.Cutover;
 
 /// <summary>A temporary server outside the data directory, which only the agent's user can reach.</summary>
 /// <remarks>It has no TCP port and no subscriptions, and archives nothing. It outlives an agent process.</remarks>
-internal sealed class PrivateServer(ServerContext context, string data)
+internal sealed class PrivateServer(ServerClient context, string data)
 {
     public const int Port = 5432;
 

@@ -12,7 +12,7 @@ namespace HaAgent.Features.Runbooks.Cutover;
 
 /// <summary>Recovers a restored backup as a <see cref="PrivateServer"/>.</summary>
 /// <remarks>A failure is a <see cref="StepFailedException"/>.</remarks>
-internal sealed class RestoredServer(ServerContext context, BackupTool tool, PrivateServer server)
+internal sealed class RestoredServer(ServerSettings context, BackupTool tool, PrivateServer server)
 {
     /// <summary>The name under which <c>postgresql.auto.conf</c> is kept from taking effect.</summary>
     public const string SavedAutoConf = "postgresql.auto.conf.restored";

@@ -7,7 +7,7 @@ namespace HaAgent.Features.Runbooks.Cutover;
 
 /// <summary>Keeps the output and the logs of the latest steps in <c>DATA_DIR.haagent-logs</c>.</summary>
 /// <remarks>The output may contain secrets, so it cannot be in the DCS, and a rollback would delete the logs.</remarks>
-internal sealed class StepLogs(ServerContext context)
+internal sealed class StepLogs(ServerSettings context)
 {
     private const int MaxEntries = 50;
     private const string OutputFile = "output";

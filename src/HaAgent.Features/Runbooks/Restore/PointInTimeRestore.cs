@@ -25,7 +25,7 @@ internal sealed class PointInTimeRestore : ICutoverData
     private const string SpaceRemedy = "free some space, or choose another member with --member";
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
-    private readonly ServerContext _context;
+    private readonly ServerStorage _context;
     private readonly BackupTool _tool;
     private readonly RestoreTarget _target;
     private readonly DataExchange _exchange;
@@ -41,7 +41,7 @@ internal sealed class PointInTimeRestore : ICutoverData
     /// </summary>
     private DateTimeOffset? _finalCommitAt;
 
-    public PointInTimeRestore(ServerContext context, BackupTool tool, ClusterOperation operation)
+    public PointInTimeRestore(ServerStorage context, BackupTool tool, ClusterOperation operation)
     {
         (_context, _tool, _target) = (context, tool, operation.Request.Target ?? new());
         _exchange = new(context, operation.Generation);

@@ -23,7 +23,7 @@ public sealed class TrialRestore
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
-    private readonly ServerContext _context;
+    private readonly ServerStorage _context;
     private readonly BackupTool _tool;
     private readonly JsonObject _settings;
     private readonly PrivateServer _server;
@@ -31,7 +31,7 @@ public sealed class TrialRestore
     private readonly string _prefix;
     private readonly string _root;
 
-    internal TrialRestore(ServerContext context, BackupTool tool, JsonObject settings)
+    internal TrialRestore(ServerStorage context, BackupTool tool, JsonObject settings)
     {
         (_context, _tool, _settings) = (context, tool, settings);
         _parent = BackupSchema.ScratchDirectory.Read(settings) ?? Path.GetDirectoryName(context.DataDirectory)!;

@@ -18,7 +18,7 @@ namespace HaAgent.Features.Runbooks.Upgrade;
 
 /// <summary>Upgrades the local data: a primary with <c>pg_upgrade</c>, a replica from its result.</summary>
 internal sealed class MajorUpgrade(
-    ServerContext context,
+    ServerStorage context,
     BackupTool tool,
     NewPrograms programs,
     ClusterOperation operation
@@ -37,7 +37,7 @@ internal sealed class MajorUpgrade(
     /// Returns the databases that accept connections. A limit of -2 marks one that is partly dropped.
     /// </summary>
     public static async Task<List<string>> ListDatabasesAsync(
-        ServerContext context,
+        ServerStorage context,
         CancellationToken cancellationToken
     )
     {
@@ -48,7 +48,7 @@ internal sealed class MajorUpgrade(
 
     /// <summary>Runs the statements in each database, and returns all of their rows.</summary>
     public static async Task<List<object?[]>> QueryDatabasesAsync(
-        ServerContext context,
+        ServerStorage context,
         string[] statements,
         CancellationToken cancellationToken
     )
@@ -208,7 +208,7 @@ internal sealed class MajorUpgrade(
 
     /// <summary>Copies a file from another member's data directory.</summary>
     public static async Task DownloadAsync(
-        ServerContext context,
+        ServerStorage context,
         string? connUrl,
         string file,
         Stream target,

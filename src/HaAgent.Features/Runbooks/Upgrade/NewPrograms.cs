@@ -10,7 +10,7 @@ using HaAgent.Postgres.Wal.Archiving;
 namespace HaAgent.Features.Runbooks.Upgrade;
 
 /// <summary>Runs the programs of the version to upgrade to. A failure is a <see cref="StepFailedException"/>.</summary>
-internal sealed partial class NewPrograms(ServerContext context, int major)
+internal sealed partial class NewPrograms(ServerClient context, int major)
 {
     public static readonly TimeSpan QueryTimeout = TimeSpan.FromMinutes(2);
 

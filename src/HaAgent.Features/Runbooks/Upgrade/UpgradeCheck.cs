@@ -16,7 +16,7 @@ namespace HaAgent.Features.Runbooks.Upgrade;
 
 /// <summary>Tries the member's settings, extensions and locales on an empty server of the new version.</summary>
 /// <remarks>A failure is a <see cref="StepFailedException"/>.</remarks>
-internal sealed class UpgradeCheck(ServerContext context, NewPrograms programs, BackupTool tool, DataExchange scratch)
+internal sealed class UpgradeCheck(ServerStorage context, NewPrograms programs, BackupTool tool, DataExchange scratch)
 {
     /// <summary>Returns what a database needs, each with a statement that fails without it.</summary>
     private const string Requirements = """

@@ -10,7 +10,7 @@ namespace HaAgent.Features.Runbooks.Upgrade;
 /// <summary>Copies the primary's schema to an empty server of the new version, as <c>pg_upgrade</c> will.</summary>
 /// <remarks><c>pg_upgrade --check</c> does not try this, so it misses a view on a catalog that has changed.</remarks>
 /// <param name="user">The name of the bootstrap superuser.</param>
-internal sealed class UpgradeRehearsal(ServerContext context, NewPrograms programs, PrivateServer server, string user)
+internal sealed class UpgradeRehearsal(ServerStorage context, NewPrograms programs, PrivateServer server, string user)
 {
     private const int MaxNamedIndexes = 20;
 

@@ -9,6 +9,7 @@ using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Model.Values;
+using HaAgent.Postgres.Configuration.Preflight;
 
 namespace HaAgent.Hosting.Rest.Endpoints;
 
@@ -16,7 +17,13 @@ namespace HaAgent.Hosting.Rest.Endpoints;
 /// Reads, checks and changes the dynamic configuration. A change is written directly to the DCS, and the HA loop sees
 /// it through its watch.
 /// </summary>
-internal sealed class ConfigEndpoints(RestDependencies agent, StatusEndpoints status, ILogger logger) : IRestEndpoints
+internal sealed class ConfigEndpoints(
+    IDcs dcs,
+    IConfigValidator validator,
+    IRequestJournal journal,
+    StatusEndpoints status,
+    ILogger logger
+) : IRestEndpoints
 {
     private const string NoConfig = "The DCS has no valid dynamic configuration";
     private const string Unconfirmed = "The DCS did not confirm the change. Check GET /config before you retry";
@@ -123,7 +130,7 @@ internal sealed class ConfigEndpoints(RestDependencies agent, StatusEndpoints st
             return HttpReply.Text(422, reason);
         }
 
-        if (agent.Catalog() is not { } catalog)
+        if (validator.Catalog is not { } catalog)
         {
             return HttpReply.Text(503, "This member has not read the parameter catalog of its server yet");
         }
@@ -135,7 +142,7 @@ internal sealed class ConfigEndpoints(RestDependencies agent, StatusEndpoints st
     private HttpReply CheckHba(HttpRequest request)
     {
         var document = CheckedConfig.Validate(ParseRequest(request).Body).Document;
-        var lockouts = string.Join("; ", agent.FindLockouts(document));
+        var lockouts = string.Join("; ", validator.FindNewLockouts(document));
         return lockouts.Length == 0 ? HttpReply.Text(200, "No lockout was found") : HttpReply.Text(422, lockouts);
     }
 
@@ -145,22 +152,22 @@ internal sealed class ConfigEndpoints(RestDependencies agent, StatusEndpoints st
     /// </summary>
     private HttpReply? Validate(JsonObject? stored, JsonObject document)
     {
-        var dcs = (agent.Dcs as IAgentDcs)?.Name ?? "";
-        if (FailoverSchema.FindTakeoverRefusal(stored ?? [], document, dcs) is { } refusal)
+        var dcsName = (dcs as IAgentDcs)?.Name ?? "";
+        if (FailoverSchema.FindTakeoverRefusal(stored ?? [], document, dcsName) is { } refusal)
         {
             return HttpReply.Text(400, refusal);
         }
 
         var changes = DynamicDocument.CreatePatch(stored ?? [], document);
-        var invalid = CheckedConfig.Validate(document, catalog: agent.Catalog()).Invalid;
+        var invalid = CheckedConfig.Validate(document, catalog: validator.Catalog).Invalid;
         return CreateRejection(400, [.. invalid.Where(setting => setting.IsTouchedBy(changes))]);
     }
 
     private Task<WriteOutcome> WriteAsync(HttpRequest request, JsonObject config, DcsVersion? version, Instant deadline)
     {
-        agent.NoteRequest(RequestSubjects.ForConfig(config), request.GetOrigin());
+        journal.NoteRequest(RequestSubjects.ForConfig(config), request.GetOrigin());
         var json = JsonText.Compact(config);
-        return agent.Dcs.WriteAsync(DcsRecord.Config, json, version, deadline, request.GetStoppingToken());
+        return dcs.WriteAsync(DcsRecord.Config, json, version, deadline, request.GetStoppingToken());
     }
 
     private static (JsonObject Body, ConfigAccess Access) ParseRequest(HttpRequest request)

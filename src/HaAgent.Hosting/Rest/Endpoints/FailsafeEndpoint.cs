@@ -17,7 +17,12 @@ namespace HaAgent.Hosting.Rest.Endpoints;
 /// Handles <c>POST /failsafe</c>. A leader that cannot reach the DCS sends this request to every member. By
 /// acknowledging the request, this member promises not to take the leader lock for <c>ttl</c> seconds.
 /// </summary>
-internal sealed class FailsafeEndpoint(RestDependencies agent, StatusResponseCache statusCache) : IRestEndpoints
+internal sealed class FailsafeEndpoint(
+    IDcs dcs,
+    RequestQueue requests,
+    TimeProvider clock,
+    StatusResponseCache statusCache
+) : IRestEndpoints
 {
     /// <summary>
     /// How long to wait for the HA loop. The leader waits only 2 s for the response. A promise made after that would
@@ -57,7 +62,7 @@ internal sealed class FailsafeEndpoint(RestDependencies agent, StatusResponseCac
         {
             Slots = SlotPositionsRecord.Read(body),
         };
-        return agent.RequestQueue.TryEnqueue(failsafeRequest) is { } pending
+        return requests.TryEnqueue(failsafeRequest) is { } pending
             ? await WaitForLoopAsync(pending, ttl, request.GetStoppingToken())
             : OperatorRequestDispatcher.QueueFullResponse();
     }
@@ -76,9 +81,7 @@ internal sealed class FailsafeEndpoint(RestDependencies agent, StatusResponseCac
     /// Returns the last known cluster state, however old, because a DCS outage can last longer than <c>ttl</c>.
     /// </summary>
     public ClusterState? GetLastKnownCluster() =>
-        (agent.Dcs.Latest as DcsReading.Available)?.Cluster
-        ?? statusCache.Status?.Cluster
-        ?? statusCache.Status?.LastCluster;
+        (dcs.Latest as DcsReading.Available)?.Cluster ?? statusCache.Status?.Cluster ?? statusCache.Status?.LastCluster;
 
     private async Task<HttpReply> WaitForLoopAsync(
         PendingRequest pending,
@@ -88,7 +91,7 @@ internal sealed class FailsafeEndpoint(RestDependencies agent, StatusResponseCac
     {
         try
         {
-            return await pending.Finished.WaitAsync(LoopTimeout, agent.Clock, cancellationToken) switch
+            return await pending.Finished.WaitAsync(LoopTimeout, clock, cancellationToken) switch
             {
                 RequestStatus.Finished { Outcome: RequestOutcome.Done } done => Acknowledge(done, ttl),
                 RequestStatus.Finished finished => OutcomeReply.Create(finished.Outcome, finished.Text),

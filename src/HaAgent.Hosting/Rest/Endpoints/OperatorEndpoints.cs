@@ -6,6 +6,7 @@ using HaAgent.Hosting.Rest.Parsing;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
+using HaAgent.Postgres.Provisioning.Replicas;
 
 namespace HaAgent.Hosting.Rest.Endpoints;
 
@@ -13,11 +14,16 @@ namespace HaAgent.Hosting.Rest.Endpoints;
 /// Forwards the requests of operators to the HA loop, which decides and acts. Only the cancellation of a scheduled
 /// switchover and the permission to discard WAL bypass the loop.
 /// </summary>
-internal sealed class OperatorEndpoints(RestDependencies agent, StatusEndpoints status, ILogger logger) : IRestEndpoints
+internal sealed class OperatorEndpoints(
+    OperatorRequestDispatcher loop,
+    IDcs dcs,
+    IRepairControl repairs,
+    IRequestJournal journal,
+    StatusEndpoints status,
+    ILogger logger
+) : IRestEndpoints
 {
-    private readonly OperatorRequestDispatcher _loop = new(agent.RequestQueue, agent.Clock);
-
-    private bool IsPaused => agent.PublishedStatus.Latest?.IsPaused == true;
+    private bool IsPaused => status.Latest?.IsPaused == true;
 
     public void Map(IEndpointRouteBuilder routes)
     {
@@ -40,7 +46,7 @@ internal sealed class OperatorEndpoints(RestDependencies agent, StatusEndpoints 
             .Describe("Start to replace the data directory of this replica", 200)
             .WithMetadata(new EndpointInput("""{"force":false,"from_leader":false}"""));
         routes.MapPost("/allow-wal-loss", AllowWalLoss).Describe("Let a repair discard WAL that cannot be saved", 200);
-        routes.MapPost("/reload", Reload).Describe("Read the local configuration again", 202);
+        routes.MapPost("/reload", loop.Reload).Describe("Read the local configuration again", 202);
         routes
             .MapPost("/check-promotion", CheckPromotionAsync)
             .Describe("Whether this standby cluster has every commit of its source", 200, 409, 412);
@@ -54,30 +60,25 @@ internal sealed class OperatorEndpoints(RestDependencies agent, StatusEndpoints 
     private HttpReply AllowWalLoss(HttpRequest request)
     {
         const string Message = "for ten minutes, a repair may discard WAL that cannot be saved";
-        agent.AllowWalLoss();
-        agent.RecordRequest(Message, request.GetOrigin());
+        repairs.AllowWalLoss();
+        journal.RecordRequest(Message, request.GetOrigin());
         return HttpReply.Text(200, Message);
     }
-
-    private HttpReply Reload(HttpRequest request) =>
-        agent.RequestQueue.TryEnqueue(new OperatorRequest.Reload { Origin = request.GetOrigin() }) is null
-            ? OperatorRequestDispatcher.QueueFullResponse()
-            : HttpReply.Text(202, "reload scheduled");
 
     private Task<HttpReply> SwitchoverAsync(HttpRequest request, bool isFailover)
     {
         var body = RequestBody.Parse(request);
-        var change = SwitchoverRequestParser.Parse(isFailover, body, IsPaused, agent.Clock.GetUtcNow());
+        var change = SwitchoverRequestParser.Parse(isFailover, body, IsPaused, loop.UtcNow);
         if (isFailover && change is OperatorRequest.Switchover)
         {
             RestLog.FailoverWithLeader(logger);
         }
 
-        var loopWait = (agent.PublishedStatus.Latest?.Settings ?? HaSettings.Default).LoopWait;
+        var loopWait = (status.Latest?.Settings ?? HaSettings.Default).LoopWait;
         var seconds = Math.Max(10, (long)loopWait.TotalSeconds) * 2;
         var name = change is OperatorRequest.Failover ? "Failover" : "Switchover";
         var timeoutText = $"{name} status unknown after {seconds} seconds; operation may still be in progress";
-        return _loop.SendAsync(request, change, (TimeSpan.FromSeconds(seconds), timeoutText));
+        return loop.SendAsync(request, change, (TimeSpan.FromSeconds(seconds), timeoutText));
     }
 
     private async Task<HttpReply> CancelSwitchoverAsync(HttpRequest request)
@@ -90,10 +91,10 @@ internal sealed class OperatorEndpoints(RestDependencies agent, StatusEndpoints 
 
         // Write an empty object instead of deleting the key, because Patroni members watch for a changed value.
         var version = cluster.Failover.Version;
-        switch (await agent.Dcs.WriteAsync(DcsRecord.Failover, "{}", version, deadline, request.GetStoppingToken()))
+        switch (await dcs.WriteAsync(DcsRecord.Failover, "{}", version, deadline, request.GetStoppingToken()))
         {
             case WriteOutcome.Written:
-                agent.RecordRequest("the scheduled switchover was canceled", request.GetOrigin());
+                journal.RecordRequest("the scheduled switchover was canceled", request.GetOrigin());
                 return HttpReply.Text(200, "scheduled switchover deleted");
             case WriteOutcome.Conflict:
                 return HttpReply.Text(409, "The switchover was changed concurrently. Try again");
@@ -106,11 +107,11 @@ internal sealed class OperatorEndpoints(RestDependencies agent, StatusEndpoints 
     private Task<HttpReply> RestartAsync(HttpRequest request)
     {
         var body = RequestBody.ParseOptional(request);
-        return _loop.SendAsync(request, RestartRequestParser.Parse(body, IsPaused, agent.Clock.GetUtcNow()));
+        return loop.SendAsync(request, RestartRequestParser.Parse(body, IsPaused, loop.UtcNow));
     }
 
     private Task<HttpReply> CancelRestartAsync(HttpRequest request) =>
-        _loop.SendAsync(request, new OperatorRequest.CancelRestart());
+        loop.SendAsync(request, new OperatorRequest.CancelRestart());
 
     private async Task<HttpReply> ReinitializeAsync(HttpRequest request)
     {
@@ -119,18 +120,18 @@ internal sealed class OperatorEndpoints(RestDependencies agent, StatusEndpoints 
 
         // The job checks this too, but only after the client has received "reinitialize started".
         if (
-            agent.PublishedStatus.Latest?.Upstream is { } source
-            && await agent.CheckProgramsAsync(source, request.GetStoppingToken()) is { } problem
+            status.Latest?.Upstream is { } source
+            && await repairs.CheckProgramsAsync(source, request.GetStoppingToken()) is { } problem
         )
         {
             return HttpReply.Text(503, $"can not reinitialize, because {problem}");
         }
 
-        return await _loop.SendAsync(request, reinitialize);
+        return await loop.SendAsync(request, reinitialize);
     }
 
     private Task<HttpReply> CheckPromotionAsync(HttpRequest request) =>
-        _loop.SendAsync(request, new OperatorRequest.CheckPromotion());
+        loop.SendAsync(request, new OperatorRequest.CheckPromotion());
 
     private static bool IsFlagSet(JsonElement? body, string name) =>
         body is not null

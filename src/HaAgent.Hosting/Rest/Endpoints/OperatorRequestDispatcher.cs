@@ -1,5 +1,6 @@
 using HaAgent.Core.State.Requests;
 using HaAgent.Hosting.Rest.Http;
+using HaAgent.Model.Settings;
 using HaAgent.Runtime.Requests;
 
 namespace HaAgent.Hosting.Rest.Endpoints;
@@ -13,6 +14,15 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
 
     /// <summary>After a leader change, the HA loop waits up to 10 s for a candidate to become ready.</summary>
     private static readonly TimeSpan LeaderChangeAcceptTimeout = TimeSpan.FromSeconds(15);
+
+    /// <summary>The time against which the schedule of a request is checked.</summary>
+    public DateTimeOffset UtcNow => clock.GetUtcNow();
+
+    /// <summary>Queues a reload, and does not wait for it.</summary>
+    public HttpReply Reload(HttpRequest request) =>
+        requestQueue.TryEnqueue(new OperatorRequest.Reload { Origin = request.GetOrigin() }) is null
+            ? QueueFullResponse()
+            : HttpReply.Text(202, "reload scheduled");
 
     /// <summary>
     /// Queues a request and returns its result as an HTTP response. Returns 503 if the queue is full, or if the HA loop

@@ -5,6 +5,7 @@ using HaAgent.Hosting.Rest.Metrics;
 using HaAgent.Hosting.Rest.Status;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
+using HaAgent.Runtime.Status;
 using Microsoft.AspNetCore.Http;
 
 namespace HaAgent.Hosting.Rest.Endpoints;
@@ -33,6 +34,9 @@ internal sealed class StatusEndpoints(
     private readonly byte[] _initialDocument = StatusDocument.RenderInitial(member.Scope, member.Name.Value);
     private volatile MetricsDocument? _metrics;
     private volatile RenderedCluster? _clusterDocument;
+
+    /// <summary>The status that the HA loop last published, if any.</summary>
+    public NodeStatus? Latest => statusCache.Status;
 
     public void Map(IEndpointRouteBuilder routes)
     {

@@ -22,14 +22,14 @@ internal sealed class FreshStatusProvider
 
     private readonly StatusResponseCache _statusCache;
     private readonly IServerProbe _postgres;
-    private readonly Func<bool, Task<Finding[]>> _getFindings;
+    private readonly FindingSource _getFindings;
     private readonly CancellationToken _stoppingToken;
     private readonly CoalescedQuery<byte[]> _probe;
 
     public FreshStatusProvider(
         StatusResponseCache statusCache,
         IServerProbe postgres,
-        Func<bool, Task<Finding[]>> getFindings,
+        FindingSource getFindings,
         TimeProvider clock,
         CancellationToken stoppingToken
     )
@@ -96,3 +96,7 @@ internal sealed class FreshStatusProvider
         );
     }
 }
+
+/// <summary>Returns this member's findings, without confidential details, within a fraction of a second.</summary>
+/// <param name="runsChecks">Whether to run the checks that are due first.</param>
+internal delegate Task<Finding[]> FindingSource(bool runsChecks);

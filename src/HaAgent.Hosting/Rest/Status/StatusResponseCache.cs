@@ -1,3 +1,4 @@
+using HaAgent.Hosting.Logging;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
@@ -10,12 +11,7 @@ namespace HaAgent.Hosting.Rest.Status;
 /// Caches the node state and the status document, both derived from the latest status that the HA loop published. They
 /// are computed once per published status and shared by all requests.
 /// </summary>
-internal sealed class StatusResponseCache(
-    StatusCache publishedStatus,
-    TimeProvider clock,
-    Func<int> logQueueLength,
-    Func<long> logRecordsLost
-)
+internal sealed class StatusResponseCache(StatusCache publishedStatus, TimeProvider clock, ILogStatistics log)
 {
     private volatile CacheEntry? _latest;
 
@@ -34,14 +30,14 @@ internal sealed class StatusResponseCache(
     /// </summary>
     public byte[]? GetDocument()
     {
-        var queued = logQueueLength();
+        var queued = log.QueueLength;
         if (GetEntry() is not { } entry)
         {
             return null;
         }
 
         return queued > StatusDocument.MaxUnreportedLogQueueLength
-            ? StatusDocument.Render(entry.Node, queued, logRecordsLost())
+            ? StatusDocument.Render(entry.Node, queued, log.RecordsLost)
             : entry.Json;
     }
 
@@ -65,8 +61,8 @@ internal sealed class StatusResponseCache(
         var reading = freshReading ?? status.Postgres with { Sql = new SqlReading.Unknown("no response in time") };
         return StatusDocument.Render(
             new ReportedNodeState(status, status.GetRecentCluster(now), reading, status.IsStale(now)),
-            logQueueLength(),
-            logRecordsLost()
+            log.QueueLength,
+            log.RecordsLost
         );
     }
 

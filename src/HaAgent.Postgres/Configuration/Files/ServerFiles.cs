@@ -92,13 +92,10 @@ internal sealed class ServerFiles(
             "-D",
             options.DataDirectory,
             "--data-directory=" + options.DataDirectory,
-            "--config-file=" + GetConfPath(plan.Configuration),
+            "--config-file=" + plan.Configuration.ConfPath,
             .. plan.Parameters.BuildCommandLine(),
             .. plan.FallbackArguments,
         ];
-
-    public string GetConfPath(PostgresEffectiveConfiguration configuration) =>
-        Path.Combine(options.ConfigDirectory, configuration.ConfigBaseName + ".conf");
 
     /// <summary>
     /// Appends <c>bootstrap.pg_hba</c> to the <c>pg_hba.conf</c> created by initdb, unless <c>postgresql.pg_hba</c> or
@@ -137,7 +134,7 @@ internal sealed class ServerFiles(
             hostsLines is not null && plan.Version.Has(PostgresCapability.HostsFile)
                 ? ResolveManagedFile(parameters, "hosts_file", "pg_hosts", hostsLines, warn)
                 : null;
-        syncStandbyNames.AddTo(parameters, GetConfPath(configuration));
+        syncStandbyNames.AddTo(parameters, configuration.ConfPath);
         syncStandbyNames.AddSlotsTo(parameters, warn);
         var recovery = plan.IsPrimary ? null : BuildRecoverySettings(plan, previousPasswords, warn);
         var include = PrepareBaseFile(configuration, warn);
@@ -160,7 +157,7 @@ internal sealed class ServerFiles(
         }
 
         var changed = WriteGenerated(
-            GetConfPath(configuration),
+            configuration.ConfPath,
             PostgresConfFile.Render(include, parameters, recovery),
             modeTemplate: Path.GetFullPath(include, options.ConfigDirectory)
         );
@@ -276,7 +273,7 @@ internal sealed class ServerFiles(
         var path = Path.Combine(options.ConfigDirectory, name);
         if (!File.Exists(path))
         {
-            var conf = GetConfPath(configuration);
+            var conf = configuration.ConfPath;
             if (File.Exists(conf) && !PostgresConfFile.IsGenerated(File.ReadAllText(conf)))
             {
                 File.Move(conf, path);

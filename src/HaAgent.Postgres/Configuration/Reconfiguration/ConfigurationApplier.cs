@@ -250,7 +250,7 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
 
     private bool WriteFiles(FilePlan filePlan)
     {
-        var confPath = context.Files.GetConfPath(filePlan.Configuration);
+        var confPath = filePlan.Configuration.ConfPath;
         var namesInEffect = (context.Readings.Latest.Sql as SqlReading.Answered)?.SynchronousStandbyNames;
         if (!context.SyncStandbyNames.TryAdopt(confPath, namesInEffect) && filePlan.IsPrimary)
         {

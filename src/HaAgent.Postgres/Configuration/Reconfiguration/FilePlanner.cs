@@ -14,7 +14,7 @@ namespace HaAgent.Postgres.Configuration.Reconfiguration;
 /// Computes the content of a server's configuration files: the configured settings, without those that the server would
 /// reject.
 /// </summary>
-internal sealed class FilePlanner(ServerContext context)
+internal sealed class FilePlanner(ServerClient context)
 {
     /// <summary>Marks the <c>application_name</c> of a standby that must not confirm synchronous commits.</summary>
     /// <remarks>No member's name contains a slash. A suffix could be lost, as PostgreSQL truncates the name.</remarks>

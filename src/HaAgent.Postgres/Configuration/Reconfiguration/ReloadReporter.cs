@@ -12,7 +12,7 @@ namespace HaAgent.Postgres.Configuration.Reconfiguration;
 /// Queries the running server for the result of a configuration change: which parameters changed, which need a restart,
 /// and which were rejected.
 /// </summary>
-internal sealed class ReloadReporter(SqlSession session, ServerContext context)
+internal sealed class ReloadReporter(SqlSession session, ServerStorage context)
 {
     private Dictionary<string, string> _settingsBeforeReload = [];
 

@@ -7,7 +7,7 @@ using HaAgent.Postgres.Server.Monitoring;
 namespace HaAgent.Postgres.Configuration.Reconfiguration;
 
 /// <summary>Detects a renewal of PostgreSQL's own TLS files, which it reads only on a start or reload.</summary>
-internal sealed class ServerTlsFiles(ServerContext context)
+internal sealed class ServerTlsFiles(ServerSettings context)
 {
     private static readonly (string Name, string Default)[] Parameters =
     [

@@ -27,13 +27,7 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
             logOnlyFailure: true,
             async () =>
             {
-                if (
-                    !context.SyncStandbyNames.TrySetAndWrite(
-                        names,
-                        context.Files.GetConfPath(context.Configuration),
-                        out var hasChanged
-                    )
-                )
+                if (!context.SyncStandbyNames.TrySetAndWrite(names, context.Configuration.ConfPath, out var hasChanged))
                 {
                     return "the agent has not generated the server's configuration file yet";
                 }

@@ -179,6 +179,9 @@ public sealed class PostgresEffectiveConfiguration
 
     public string ConfigBaseName => Read(ServerSchema.ConfigBaseName);
 
+    /// <summary>The path of the server's main configuration file.</summary>
+    public string ConfPath => Path.Combine(Local.ConfigDirectory, ConfigBaseName + ".conf");
+
     /// <summary>
     /// The file that the generated <c>postgresql.conf</c> includes instead of <c>postgresql.base.conf</c>, or null.
     /// </summary>

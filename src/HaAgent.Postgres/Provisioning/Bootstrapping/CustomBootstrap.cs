@@ -133,12 +133,7 @@ internal sealed class CustomBootstrap(
         var plan = await planner.BuildPlanAsync(binary, catalog, isPrimary: true, source: null, cancellationToken);
         context.Files.Write(plan, context.Warn);
         context.Files.WriteSignalFiles(asPrimary: true);
-        StatsTempDirectory.Prepare(
-            context.Files.GetConfPath(plan.Configuration),
-            options.DataDirectory,
-            binary.Version,
-            context.Warn
-        );
+        StatsTempDirectory.Prepare(plan.Configuration.ConfPath, options.DataDirectory, binary.Version, context.Warn);
         if (
             recoverySettings is not null
             && await new ArchiveRecovery(context).RunAsync(plan, recoverySettings, cancellationToken)

@@ -42,7 +42,7 @@ internal static class SuperuserPassword
         foreach (
             var setting in (string[])
                 [
-                    "config_file=" + context.Files.GetConfPath(plan.Configuration),
+                    "config_file=" + plan.Configuration.ConfPath,
                     "data_directory=" + context.DataDirectory,
                     "exit_on_error=on",
                     "log_destination=stderr",

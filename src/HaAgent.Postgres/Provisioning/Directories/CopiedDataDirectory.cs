@@ -9,7 +9,7 @@ namespace HaAgent.Postgres.Provisioning.Directories;
 /// </summary>
 internal static class CopiedDataDirectory
 {
-    public static void PrepareForStart(ServerContext context)
+    public static void PrepareForStart(ServerStorage context)
     {
         context.Backups.AdaptAfterBaseBackup(context.Configuration, context.Warn);
         File.Delete(Path.Combine(context.DataDirectory, "promote"));

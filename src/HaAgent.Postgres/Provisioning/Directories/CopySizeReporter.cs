@@ -8,11 +8,11 @@ namespace HaAgent.Postgres.Provisioning.Directories;
 
 /// <summary>Reports the size of a base backup or restore in the log and in the cached server status.</summary>
 /// <param name="pollInterval">How often the data directory is measured.</param>
-internal sealed class CopySizeReporter(ServerContext context, TimeSpan pollInterval)
+internal sealed class CopySizeReporter(ServerStorage context, TimeSpan pollInterval)
 {
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
 
-    public CopySizeReporter(ServerContext context)
+    public CopySizeReporter(ServerStorage context)
         : this(context, TimeSpan.FromSeconds(30)) { }
 
     /// <summary>Runs <paramref name="copy"/> for as long as it makes progress.</summary>

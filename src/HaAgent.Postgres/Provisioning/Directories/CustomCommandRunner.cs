@@ -9,7 +9,7 @@ namespace HaAgent.Postgres.Provisioning.Directories;
 /// The output goes to a file, not to a pipe. A background process that inherits the output therefore does not delay the
 /// result, and can still write after the agent has exited.
 /// </remarks>
-internal sealed class CustomCommandRunner(ServerContext context)
+internal sealed class CustomCommandRunner(ServerClient context)
 {
     /// <summary>
     /// A shell finds and executes the command. Searching for the executable can hang on a dead mount, and such a hang

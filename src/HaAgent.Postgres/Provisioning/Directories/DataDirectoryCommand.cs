@@ -12,7 +12,7 @@ namespace HaAgent.Postgres.Provisioning.Directories;
 /// it started are therefore killed before the call returns. The background processes of a successful command are left
 /// alone.
 /// </remarks>
-internal sealed class DataDirectoryCommand(ServerContext context, DataDirectoryManager directoryManager)
+internal sealed class DataDirectoryCommand(ServerClient context, DataDirectoryManager directoryManager)
 {
     /// <summary>A command that fails later is not repeated, because that would delay the next method.</summary>
     private static readonly TimeSpan MaxRefusalTime = TimeSpan.FromSeconds(30);

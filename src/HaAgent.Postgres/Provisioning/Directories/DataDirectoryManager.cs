@@ -13,7 +13,7 @@ namespace HaAgent.Postgres.Provisioning.Directories;
 /// Two marker files next to the directory record unfinished work. The creation marker shows that the directory is being
 /// created. The rewind marker shows that the directory is being rewound or removed.
 /// </remarks>
-internal sealed class DataDirectoryManager(ServerContext context)
+internal sealed class DataDirectoryManager(ServerStorage context)
 {
     private readonly DataDirectoryReader _reader = new(context.Options, context.CreationMarker, context.RewindMarker);
 

@@ -8,7 +8,7 @@ namespace HaAgent.Postgres.Provisioning.Directories;
 /// or tablespace directory are moved to a sibling of that directory. If one move fails, all moves are undone.
 /// </summary>
 /// <param name="suffix">What the name of each sibling adds to the name of its directory.</param>
-internal sealed class DataDirectoryMover(ServerContext context, string suffix = ".failed")
+internal sealed class DataDirectoryMover(ServerStorage context, string suffix = ".failed")
 {
     private readonly Stack<Action> _undo = new();
 

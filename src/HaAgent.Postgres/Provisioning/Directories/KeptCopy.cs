@@ -36,7 +36,7 @@ internal sealed record KeptCopy(string Location, string ReplacementSystem, strin
     /// <param name="leavesOriginals">Whether to copy the files instead.</param>
     /// <exception cref="IOException">There is no room for a second copy, or the files cannot be renamed.</exception>
     public static void Create(
-        ServerContext context,
+        ServerStorage context,
         List<LinkedDirectory> linked,
         string replacementSystem,
         bool leavesOriginals,
@@ -81,7 +81,7 @@ internal sealed record KeptCopy(string Location, string ReplacementSystem, strin
     }
 
     /// <exception cref="IOException">The files are in use, or the deletion has failed.</exception>
-    public void Delete(ServerContext context, string reason)
+    public void Delete(ServerStorage context, string reason)
     {
         if (Array.Find(Linked, path => UnusedData.Uses(context.DataDirectory, path)) is { } used)
         {

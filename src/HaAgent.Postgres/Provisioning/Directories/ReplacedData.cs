@@ -12,13 +12,13 @@ internal sealed class ReplacedData : IDisposable
     /// <summary>A base backup must not be able to use up the disk's reserve between two checks.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
-    private readonly ServerContext _context;
+    private readonly ServerStorage _context;
     private readonly DataDirectoryReader _reader;
     private readonly ITimer _timer;
     private readonly Lock _gate = new();
     private volatile string? _systemBeingCopied;
 
-    public ReplacedData(ServerContext context)
+    public ReplacedData(ServerStorage context)
     {
         _context = context;
         _reader = new(context.Options, context.CreationMarker, context.RewindMarker);

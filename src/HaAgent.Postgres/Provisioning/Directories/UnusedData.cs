@@ -13,7 +13,7 @@ internal sealed class UnusedData
 
     /// <summary>Searches for a server that has its data, its WAL or a tablespace in one of the directories.</summary>
     /// <exception cref="IOException">There is such a server, or the member's own server may be running.</exception>
-    public static UnusedData Verify(ServerContext context, params string[] directories)
+    public static UnusedData Verify(ServerStorage context, params string[] directories)
     {
         if (directories.Contains(context.DataDirectory) && !context.VerifyStopped())
         {

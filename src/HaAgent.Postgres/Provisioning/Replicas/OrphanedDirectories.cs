@@ -14,7 +14,7 @@ namespace HaAgent.Postgres.Provisioning.Replicas;
 /// Empties the WAL and tablespace directories that have outlived the data directory, because a base backup needs them
 /// empty. A directory that may belong to another server is left alone, and the log gives the reason.
 /// </summary>
-internal sealed class OrphanedDirectories(ServerContext context, ArchiveBacklog backlog, UpstreamAddress source)
+internal sealed class OrphanedDirectories(ServerStorage context, ArchiveBacklog backlog, UpstreamAddress source)
 {
     private const string WalOption = "--waldir=";
     private const int MaxComparedFiles = 1000;

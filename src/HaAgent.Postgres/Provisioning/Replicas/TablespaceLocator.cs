@@ -11,7 +11,7 @@ namespace HaAgent.Postgres.Provisioning.Replicas;
 /// The next attempt would reject the directories as not empty. The source is therefore queried before the base backup,
 /// so that the agent knows which directories to clean up.
 /// </remarks>
-internal sealed partial class TablespaceLocator(ServerContext context)
+internal sealed partial class TablespaceLocator(ServerClient context)
 {
     private const string MappingOption = "--tablespace-mapping=";
 

@@ -22,7 +22,7 @@ internal static class MinimumRecoveryPoint
     /// recovery point. A failure is only logged, because the leader's next commit has the same effect.
     /// </summary>
     public static Task MakeReachableAsync(
-        ServerContext context,
+        ServerStorage context,
         UpstreamAddress leader,
         CancellationToken cancellationToken
     ) => StepRunner.RunAsync(context, "flushing the leader's WAL", logOnlyFailure: true, async () =>
@@ -37,7 +37,7 @@ internal static class MinimumRecoveryPoint
         });
 
     /// <summary>Does the same on an open session, and throws its errors.</summary>
-    public static async Task MakeReachableAsync(ServerContext context, SqlSession leader, Lsn minimumRecoveryPoint)
+    public static async Task MakeReachableAsync(ServerStorage context, SqlSession leader, Lsn minimumRecoveryPoint)
     {
         if (
             await leader.QueryAsync(PostgresQueries.WriteCommitRecordIfUnflushed, minimumRecoveryPoint.ToString())

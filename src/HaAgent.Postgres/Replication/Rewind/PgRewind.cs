@@ -401,8 +401,7 @@ internal sealed class PgRewind(
         // primary does not set that parameter, so pass the option only if the parameter is there.
         usesRestoreCommand =
             (!hasSeparateConfigDirectory || version.Has(PostgresCapability.RewindConfigFile))
-            && ConfReader.Read(context.Files.GetConfPath(configuration)).FindEffective("restore_command")
-                is { Value.Length: > 0 };
+            && ConfReader.Read(configuration.ConfPath).FindEffective("restore_command") is { Value.Length: > 0 };
         if (usesRestoreCommand)
         {
             arguments.Add("--restore-target-wal");
@@ -410,7 +409,7 @@ internal sealed class PgRewind(
 
         if (hasSeparateConfigDirectory && version.Has(PostgresCapability.RewindConfigFile))
         {
-            arguments.Add("--config-file=" + context.Files.GetConfPath(configuration));
+            arguments.Add("--config-file=" + configuration.ConfPath);
         }
 
         return arguments;

@@ -14,7 +14,7 @@ namespace HaAgent.Postgres.Replication.Rewind;
 /// overwrites the local file of the same name. The tool also creates links to the leader's tablespace paths without
 /// checking what those paths contain on this host.
 /// </remarks>
-internal sealed class RewindPreparation(ServerContext context)
+internal sealed class RewindPreparation(ServerClient context)
 {
     /// <summary>
     /// The timeout is long, because the check opens every file that <c>pg_rewind</c> copies in full from the leader.

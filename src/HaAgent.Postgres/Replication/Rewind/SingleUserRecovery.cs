@@ -30,7 +30,7 @@ internal sealed class SingleUserRecovery(ServerContext context)
         // Set the paths explicitly. If the data directory was copied manually, the options of the last start still name
         // the original directory. Also, Debian's pg_ctlcluster passes the configuration file with -c, which
         // ParseOptions ignores.
-        var configurationFile = context.Files.GetConfPath(context.Configuration);
+        var configurationFile = context.Configuration.ConfPath;
         if (File.Exists(configurationFile))
         {
             arguments.AddRange(["-c", "config_file=" + configurationFile]);

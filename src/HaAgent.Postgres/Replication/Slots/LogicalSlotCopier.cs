@@ -15,7 +15,7 @@ namespace HaAgent.Postgres.Replication.Slots;
 /// Queries the leader's logical replication slots and copies them to this replica. Connects to the leader as the rewind
 /// user, which has the privileges to query the slots and to read their files.
 /// </summary>
-internal sealed class LogicalSlotCopier(ServerContext context)
+internal sealed class LogicalSlotCopier(ServerStorage context)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan FetchTimeout = TimeSpan.FromSeconds(60);

@@ -23,7 +23,7 @@ namespace HaAgent.Postgres.Replication.Slots;
 /// remove old WAL. The primary still has the files, because its own slot retains them. See
 /// docs/adr/0029-usable-copies-of-logical-slots.md.
 /// </remarks>
-internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession primary, Lsn restartLsn, Lsn replayed)
+internal sealed partial class SlotWalFetcher(ServerStorage context, SqlSession primary, Lsn restartLsn, Lsn replayed)
 {
     private const string WalDirectory = "pg_wal";
     private const string SnapshotDirectory = "pg_logical/snapshots";

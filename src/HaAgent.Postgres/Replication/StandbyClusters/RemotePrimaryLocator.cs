@@ -8,7 +8,7 @@ using Npgsql;
 namespace HaAgent.Postgres.Replication.StandbyClusters;
 
 /// <summary>Finds the primary among the hosts of a remote cluster, for tools that accept only one address.</summary>
-internal sealed class RemotePrimaryLocator(ServerContext context)
+internal sealed class RemotePrimaryLocator(ServerClient context)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 

@@ -16,7 +16,7 @@ namespace HaAgent.Postgres.Replication.StandbyClusters;
 /// Collects the facts that show whether promoting a standby cluster would lose data: the local WAL position, and the
 /// WAL position of each host of the source cluster. Runs on the standby leader, which replicates from that cluster.
 /// </summary>
-internal sealed class SourceSurveyor(ServerContext context, ServerMonitor monitor)
+internal sealed class SourceSurveyor(ServerClient context, ServerMonitor monitor)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 

@@ -12,7 +12,7 @@ namespace HaAgent.Postgres.Replication.StandbyClusters;
 
 /// <summary>Chooses the <c>application_name</c> with which a standby leader connects to its source.</summary>
 /// <remarks>See docs/adr/0079-name-of-a-standby-leader.md.</remarks>
-internal sealed class StandbyLeaderName(ServerContext context)
+internal sealed class StandbyLeaderName(ServerClient context)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 

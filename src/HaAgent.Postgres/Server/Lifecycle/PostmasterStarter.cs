@@ -260,12 +260,7 @@ internal sealed class PostmasterStarter(
         // The files now match the configuration. Count this as the first comparison, so that the next configuration
         // check does not log that there is nothing to reload.
         _ = context.TryRecordFirstComparison();
-        StatsTempDirectory.Prepare(
-            context.Files.GetConfPath(plan.Configuration),
-            context.DataDirectory,
-            plan.Version,
-            context.Warn
-        );
+        StatsTempDirectory.Prepare(plan.Configuration.ConfPath, context.DataDirectory, plan.Version, context.Warn);
         context.Files.WriteSignalFiles(plan.IsPrimary);
         if (!plan.IsPrimary)
         {

@@ -14,7 +14,7 @@ namespace HaAgent.Postgres.Server.Lifecycle;
 /// <summary>
 /// Sends individual commands to the running server: checkpoint, resuming replay, and slot changes.
 /// </summary>
-internal sealed class ServerCommands(ServerContext context)
+internal sealed class ServerCommands(ServerStorage context)
 {
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan FirstCheckpointSampleDelay = TimeSpan.FromSeconds(1);

@@ -10,7 +10,7 @@ namespace HaAgent.Postgres.Server.Monitoring;
 /// because that process otherwise runs until the server shuts down.
 /// </remarks>
 /// <param name="onExit">Called on an arbitrary thread when the checkpointer has exited.</param>
-internal sealed class ChildCrashDetector(ServerContext context, Func<Task> onExit) : IDisposable
+internal sealed class ChildCrashDetector(ServerStorage context, Func<Task> onExit) : IDisposable
 {
     private volatile WatchedCheckpointer? _watched;
 

@@ -11,7 +11,7 @@ namespace HaAgent.Postgres.Server.Monitoring;
 /// for a server that has its own PID and IPC namespaces. Calls must not overlap.
 /// </summary>
 /// <remarks>An idle session is kept on such a server, because its socket file and lock file can be deleted.</remarks>
-internal sealed class LockFileOwnerProbe(ServerContext context)
+internal sealed class LockFileOwnerProbe(ServerStorage context)
 {
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
 

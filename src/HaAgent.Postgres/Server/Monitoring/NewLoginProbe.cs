@@ -13,7 +13,7 @@ namespace HaAgent.Postgres.Server.Monitoring;
 /// Open sessions do not notice this fault, and audit logs record each login. The probe therefore logs in only if the
 /// server has lost its shared memory files, or if its processes keep exiting. Calls must not overlap.
 /// </remarks>
-internal sealed class NewLoginProbe(ServerContext context, int postmasterPid)
+internal sealed class NewLoginProbe(ServerClient context, int postmasterPid)
 {
     private const string SharedMemoryPrefix = "/dev/shm/PostgreSQL.";
 

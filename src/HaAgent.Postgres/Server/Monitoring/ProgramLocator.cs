@@ -13,7 +13,7 @@ using Npgsql;
 namespace HaAgent.Postgres.Server.Monitoring;
 
 /// <summary>Finds the programs of another major version than that of <c>postgresql.bin_dir</c>.</summary>
-internal sealed partial class ProgramLocator(ServerContext context)
+internal sealed partial class ProgramLocator(ServerClient context)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan VersionTimeout = TimeSpan.FromMinutes(1);

@@ -5,7 +5,7 @@ using Npgsql;
 namespace HaAgent.Postgres.Server.Monitoring;
 
 /// <summary>Keeps one local session for each database, so that periodic work needs no login. Thread-safe.</summary>
-internal sealed class RoutineSessions(ServerContext context) : IDisposable
+internal sealed class RoutineSessions(ServerClient context) : IDisposable
 {
     /// <summary>Logical slots in many databases must not use up the server's connections.</summary>
     private const int MaxSlotDatabases = 4;
@@ -51,7 +51,7 @@ internal sealed class RoutineSessions(ServerContext context) : IDisposable
         }
     }
 
-    /// <summary>Runs the work in a session as from <see cref="ServerContext.ConnectAsync"/>.</summary>
+    /// <summary>Runs the work in a session as from <see cref="ServerClient.ConnectAsync"/>.</summary>
     public async Task<T> RunAsync<T>(
         Func<SqlSession, Task<T>> work,
         TimeSpan timeout,

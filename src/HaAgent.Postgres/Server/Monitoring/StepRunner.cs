@@ -10,14 +10,14 @@ internal static class StepRunner
 {
     /// <summary>Runs the step and logs its outcome.</summary>
     /// <param name="body">Returns an error message, or null on success.</param>
-    public static Task<StepResult> RunAsync(ServerContext context, string step, Func<Task<string?>> body) =>
+    public static Task<StepResult> RunAsync(ServerStorage context, string step, Func<Task<string?>> body) =>
         RunAsync(context, step, logOnlyFailure: false, body);
 
     /// <summary>Runs the step and logs its outcome.</summary>
     /// <param name="logOnlyFailure">True to omit the log message for a successful step.</param>
     /// <param name="body">Returns an error message, or null on success.</param>
     public static Task<StepResult> RunAsync(
-        ServerContext context,
+        ServerStorage context,
         string step,
         bool logOnlyFailure,
         Func<Task<string?>> body
@@ -25,14 +25,14 @@ internal static class StepRunner
 
     /// <summary>Runs a step that sends SQL to the local server, and is expected to fail during a shutdown.</summary>
     public static Task<StepResult> RunSqlAsync(
-        ServerContext context,
+        ServerStorage context,
         string step,
         bool logOnlyFailure,
         Func<Task<string?>> body
     ) => RunAsync(context, step, logOnlyFailure, needsServer: true, body);
 
     private static async Task<StepResult> RunAsync(
-        ServerContext context,
+        ServerStorage context,
         string step,
         bool logOnlyFailure,
         bool needsServer,

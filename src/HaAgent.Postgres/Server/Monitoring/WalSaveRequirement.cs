@@ -4,7 +4,7 @@ using HaAgent.Model.Values;
 namespace HaAgent.Postgres.Server.Monitoring;
 
 /// <summary>Makes a repair wait for WAL that cannot be saved, unless the operator has accepted its loss.</summary>
-internal sealed class WalSaveRequirement(ServerContext context)
+internal sealed class WalSaveRequirement(ServerClient context)
 {
     /// <summary>Long enough for the next attempt of this repair, but too short to apply to a later incident.</summary>
     private static readonly TimeSpan WaiverDuration = TimeSpan.FromMinutes(10);

@@ -10,7 +10,7 @@ namespace HaAgent.Postgres.Server.Monitoring;
 /// <summary>Measures the progress of a step or a job in <c>/proc</c>.</summary>
 /// <param name="name">See <see cref="Stall.Work"/>.</param>
 /// <param name="slot">See <see cref="Stall.Slot"/>.</param>
-internal sealed class WorkProbe(ServerContext context, string name, OperationSlot? slot = null) : IWorkProbe
+internal sealed class WorkProbe(ServerStorage context, string name, OperationSlot? slot = null) : IWorkProbe
 {
     private const string ServingProcesses = """
         SELECT pid FROM pg_stat_progress_basebackup

@@ -14,7 +14,7 @@ namespace HaAgent.Postgres.Server.Monitoring;
 /// distinguishes a hung server from an overloaded one. The probe logs in only if it has a reason to suspect the
 /// server, because audit logs record each login. See docs/adr/0038-write-probe.md.
 /// </remarks>
-internal sealed class WriteProbe(ServerContext context, ServerMonitor monitor) : IDisposable
+internal sealed class WriteProbe(ServerStorage context, ServerMonitor monitor) : IDisposable
 {
     private readonly PostmasterPing _ping = new(context.Clock);
     private readonly DiskWriteProbe _disk = new(context.DataDirectory, context.Clock);

@@ -15,7 +15,7 @@ namespace HaAgent.Postgres.Wal.Archiving;
 /// there. Does nothing unless the server's <c>restore_command</c> has the <see cref="HistoryFilter"/>.
 /// </summary>
 /// <remarks>See docs/adr/0078-foreign-timelines.md.</remarks>
-internal sealed class ArchivedTimelines(ServerContext context)
+internal sealed class ArchivedTimelines(ServerStorage context)
 {
     private static readonly TimeSpan RestoreTimeout = TimeSpan.FromMinutes(1);
 

@@ -19,7 +19,7 @@ internal static partial class PgBackRestCommand
     public static readonly TimeSpan ListTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>Returns the program and its options from <c>archive_command</c>; null for another tool.</summary>
-    public static string[]? FromArchiveCommand(ServerContext context)
+    public static string[]? FromArchiveCommand(ServerSettings context)
     {
         var command = context.Configuration.GetParameters(isPrimary: true).GetValueOrDefault("archive_command")
             ?? context.ReadConfFiles().FindEffective("archive_command")?.Value;

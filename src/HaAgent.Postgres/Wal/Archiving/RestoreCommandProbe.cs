@@ -11,7 +11,7 @@ using HaAgent.Postgres.Server.Processes;
 namespace HaAgent.Postgres.Wal.Archiving;
 
 /// <summary>Observes and interrupts the command for which the server's startup process waits.</summary>
-internal sealed class RestoreCommandProbe(ServerContext context)
+internal sealed class RestoreCommandProbe(ServerStorage context)
 {
     private Dictionary<int, ProcessSample> _samples = [];
     private int _shell;

@@ -8,7 +8,7 @@ namespace HaAgent.Postgres.Wal.Archiving;
 
 /// <summary>Finds out whether a cluster that starts from a backup would write to the archive of its source.</summary>
 /// <remarks>See docs/adr/0078-foreign-timelines.md.</remarks>
-internal sealed class SourceArchiveCheck(ServerContext context)
+internal sealed class SourceArchiveCheck(ServerClient context)
 {
     /// <summary>Runs the check. The agent must not have replaced the backup's configuration files yet.</summary>
     public async Task<bool> IsSharedAsync(CancellationToken cancellationToken)

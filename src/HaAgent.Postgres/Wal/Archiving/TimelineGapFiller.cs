@@ -12,7 +12,7 @@ namespace HaAgent.Postgres.Wal.Archiving;
 /// </summary>
 /// <param name="findRestoreCommand">Returns a command that reads the archive, or null if there is none.</param>
 /// <remarks>See docs/adr/0015-timeline-numbers-are-used-once.md.</remarks>
-internal sealed class TimelineGapFiller(ServerContext context, ArchiveBacklog backlog, Func<string?> findRestoreCommand)
+internal sealed class TimelineGapFiller(ServerClient context, ArchiveBacklog backlog, Func<string?> findRestoreCommand)
 {
     /// <summary>The previous primaries may have failed before they filled their own gaps.</summary>
     private const int CheckedPromotions = 3;

@@ -10,7 +10,7 @@ namespace HaAgent.Postgres.Wal.Archiving;
 
 /// <summary>Runs <c>archive_command</c> and <c>restore_command</c> outside of the server.</summary>
 /// <remarks>As in PostgreSQL, the commands are run by a shell after their placeholders have been replaced.</remarks>
-internal sealed partial class WalArchiveCommands(ServerContext context)
+internal sealed partial class WalArchiveCommands(ServerClient context)
 {
     /// <summary>The value for <c>%r</c>, chosen so that a command that cleans up the archive removes nothing.</summary>
     private const string OldestSegmentName = "000000010000000000000001";
@@ -117,7 +117,7 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
 
         var command = new Command(
             configuration.GetToolPath("postgres"),
-            ["-C", name, "-D", context.DataDirectory, "--config-file=" + context.Files.GetConfPath(configuration)]
+            ["-C", name, "-D", context.DataDirectory, "--config-file=" + configuration.ConfPath]
         );
         var result = await context.Runner.RunAsync(command, ReadParameterTimeout, cancellationToken);
         return result.Succeeded

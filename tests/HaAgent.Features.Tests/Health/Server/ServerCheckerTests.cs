@@ -246,7 +246,7 @@ public sealed class ServerCheckerTests : IAsyncLifetime
 
     private async Task<List<Finding>> CheckAsync()
     {
-        var checker = new PostgresDoctor(_server.Server.Context).Checker;
+        var checker = new ServerChecker(_server.Server.Storage);
         List<Finding> findings =
         [
             .. await checker.CheckSessionsAsync(_member, countErrors: () => 0),

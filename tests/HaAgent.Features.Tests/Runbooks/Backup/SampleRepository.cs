@@ -27,9 +27,9 @@ internal sealed class SampleRepository(TestServer primary, TestServer empty) : I
 
     public string Root => Path.Join(primary.RootDirectory, "repository");
 
-    public TrialRestore Trial => new(primary.Server.Context, Tool, []);
+    public TrialRestore Trial => new(primary.Server.Storage, Tool, []);
 
-    public BackupTool Tool => new BackupTool(primary.Server.Context, []);
+    public BackupTool Tool => new BackupTool(primary.Server.Storage, []);
 
     public string PgBackRest => GetCommand(primary.RootDirectory);
 
@@ -155,7 +155,7 @@ internal sealed class SampleRepository(TestServer primary, TestServer empty) : I
             State = OperationState.Running,
             Generation = 1,
         };
-        var restore = new LocalOperations(empty.Server.Context, []).OpenTools(operation).Cutover;
+        var restore = new LocalOperations(empty.Server.Storage, []).OpenTools(operation).Cutover;
         try
         {
             await restore.CheckAsync(cluster, TestServer.Cancellation);

@@ -68,9 +68,7 @@ public class ReplacedDataTests
         await RebuildAsync(b, a);
 
         var kept = Assert.Single(FindKept(b)).Location;
-        var finding = Assert.Single(new PostgresDoctor(b.Server.Context).Disks.Run(), finding =>
-            finding.Id == "old_data_kept"
-        );
+        var finding = Assert.Single(new DiskChecks(b.Server.Storage).Run(), finding => finding.Id == "old_data_kept");
         Assert.StartsWith(kept, finding.Evidence, StringComparison.Ordinal);
         using var context = new ServerContext(b.Options, [], Clock, b.Log, b.Log);
         var inspection = new PrivateServer(context, kept);

@@ -1,4 +1,5 @@
 using HaAgent.Model.Diagnosis;
+using HaAgent.Model.Settings;
 using HaAgent.Platform.Network;
 using HaAgent.Postgres.Connections.Sql;
 using HaAgent.Postgres.Server.Monitoring;
@@ -6,37 +7,23 @@ using Npgsql;
 
 namespace HaAgent.Features.Health.Server;
 
-/// <summary>Measures the local server and its logins for <c>haagentctl doctor</c>. Changes nothing.</summary>
+/// <summary>The queries of the local server for a diagnosis or a dry run. They change nothing.</summary>
 /// <remarks>Each member of this class may block on the disk, so the caller must use a thread of its own.</remarks>
-public sealed class PostgresDoctor
+internal sealed class ServerQueries(ServerClient context)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
-
-    private readonly ServerContext _context;
-
-    internal PostgresDoctor(ServerContext context) => _context = context;
-
-    public ServerFileReader Files => new(_context);
-
-    public LoginProbe Logins => new(_context);
-
-    public LogChecks Log => new(_context);
-
-    public DiskChecks Disks => field ??= new(_context);
-
-    public ServerChecker Checker => field ??= new(_context);
 
     /// <summary>Reads the local server's parameters. Throws if the server cannot be queried.</summary>
     public async Task<ComparedParameters> ReadParametersAsync()
     {
         // Another server may be listening on the port.
-        if (!_context.Readings.Latest.IsRunning)
+        if (!context.Readings.Latest.IsRunning)
         {
             throw new InvalidOperationException("PostgreSQL is not running");
         }
 
-        await using var session = await _context.ConnectAsync(Timeout, CancellationToken.None);
-        return await DoctorQueries.ReadParametersAsync(session, _context.Configuration);
+        await using var session = await context.ConnectAsync(Timeout, CancellationToken.None);
+        return await ParameterQuery.ReadParametersAsync(session, context.Configuration);
     }
 
     /// <summary>Describes the queries that block WAL replay, or else why the server could not be queried.</summary>
@@ -44,7 +31,7 @@ public sealed class PostgresDoctor
     {
         try
         {
-            await using var session = await _context.ConnectAsync(Timeout, CancellationToken.None);
+            await using var session = await context.ConnectAsync(Timeout, CancellationToken.None);
             return [.. (await session.QueryAsync(PostgresQueries.ReplayBlockers)).Select(row => $"{row[0]}")];
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException)
@@ -54,7 +41,7 @@ public sealed class PostgresDoctor
     }
 
     /// <inheritdoc cref="UnloggedTableSearch"/>
-    public Task<UnloggedTables> FindUnloggedTablesAsync() => new UnloggedTableSearch(_context).RunAsync();
+    public Task<UnloggedTables> FindUnloggedTablesAsync() => new UnloggedTableSearch(context).RunAsync();
 
     /// <summary>Returns the physical replication clients other than base backups; null if the query fails.</summary>
     public async Task<ConnectedStandby[]?> FindStandbysAsync()
@@ -67,7 +54,7 @@ public sealed class PostgresDoctor
             """;
         try
         {
-            await using var session = await _context.ConnectAsync(Timeout, CancellationToken.None);
+            await using var session = await context.ConnectAsync(Timeout, CancellationToken.None);
             return [.. (await session.QueryAsync(Query)).Select(row => new ConnectedStandby($"{row[0]}", $"{row[1]}"))];
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException)
@@ -79,13 +66,13 @@ public sealed class PostgresDoctor
     /// <summary>Returns when the certificate that the local server presents expires; null if it has none.</summary>
     public async Task<DateTimeOffset?> GetServedCertificateExpiryAsync()
     {
-        var (host, port) = _context.Connections.GetLocalEndpoint(pidFile: null, useSocket: false);
+        var (host, port) = context.Connections.GetLocalEndpoint(pidFile: null, useSocket: false);
         return Uri.CheckHostName(host) == UriHostNameType.Unknown
             ? null
             : await ServerCertificateProbe.GetExpiryAsync(
                 new UriBuilder("postgres", host, port).Uri,
                 tls: null,
-                _context.Clock
+                context.Clock
             );
     }
 }

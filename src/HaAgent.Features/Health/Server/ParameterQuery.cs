@@ -1,11 +1,12 @@
 using HaAgent.Model.Diagnosis;
+using HaAgent.Model.Settings;
 using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Postgres.Connections.Sql;
 
 namespace HaAgent.Features.Health.Server;
 
-/// <summary>The queries of <c>haagentctl doctor</c>. They also work on a replication connection.</summary>
-internal static class DoctorQueries
+/// <summary>Reads the parameters that are compared between members. Also works on a replication connection.</summary>
+internal static class ParameterQuery
 {
     /// <summary>
     /// The agent's session overrides some parameters, such as <c>statement_timeout</c>. Their values for other sessions

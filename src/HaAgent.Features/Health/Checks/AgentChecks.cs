@@ -1,0 +1,73 @@
+using HaAgent.Features.Health.Scheduling;
+using HaAgent.Features.Health.Server;
+using HaAgent.Hosting.Events;
+using HaAgent.Hosting.Guarding;
+using HaAgent.Hosting.Rest.PeerClient;
+using HaAgent.Hosting.Settings;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Settings;
+using HaAgent.Postgres.Server.Monitoring;
+
+namespace HaAgent.Features.Health.Checks;
+
+/// <summary>The checks of the agent, its host and its connections.</summary>
+internal sealed class AgentChecks(
+    SettingsSource settings,
+    EventRecorder events,
+    TimeProvider clock,
+    ServerClient postgres,
+    HttpPeerClient peers,
+    LeaseGuard guard
+)
+{
+    public NodeCheck[] Create()
+    {
+        var disks = new DiskChecks(postgres);
+        return
+        [
+            new("the agent's state", Question.Security, CheckSchedule.Continuous, context =>
+                Task.FromResult(CheckAgent(context))
+            )
+            {
+                MayBlock = false,
+            },
+            new("the disks", Question.Writes, CheckSchedule.Periodic, context =>
+                Task.FromResult(disks.Run().Select(finding => finding.ForRole(context.IsLeader)))
+            ),
+            new(
+                "the link to the upstream",
+                Question.Failover,
+                CheckSchedule.OnChange,
+                new UpstreamLinkCheck(clock).RunAsync
+            ),
+            new("the DCS", Question.Failover, CheckSchedule.RareUnlessRead, context =>
+                DcsChecks.RunAsync(context, clock)
+            ),
+            new(
+                "the certificates",
+                Question.Security,
+                CheckSchedule.Rare,
+                new CertificateChecks(postgres, clock).RunAsync
+            )
+            {
+                FindsStartFaults = true,
+            },
+            new("the connections to the other members", Question.Failover, CheckSchedule.Rare, context =>
+                new ConnectionChecks(context, peers, new LoginProbe(postgres)).RunAsync()
+            ),
+            AbsentMemberCheck.Create(peers),
+        ];
+    }
+
+    private IEnumerable<Finding> CheckAgent(CheckContext context) =>
+        [
+            .. HostChecks.CheckApi(context.Options.Rest, context.Commands),
+            .. HostChecks.CheckFencing(context.Options.Local.Root, guard.Latest.IsOff, guard.Watchdog.DeviceError),
+            .. HostChecks.CheckRewind(context),
+            .. HostChecks.CheckJournal(events.Journal.Fault),
+            .. HostChecks.CheckRecentEvents(events.Journal, context, clock.GetUtcNow()),
+            .. HostChecks.CheckDns(),
+            .. HostChecks.CheckReload(settings.ReloadError, context.Commands),
+            .. DcsChecks.CheckRetryTimeout(context.Status.Settings, context.Status.LeaseTerms, context.Commands),
+        ];
+}

@@ -1,0 +1,14 @@
+using System.Text.Json.Nodes;
+using HaAgent.Model.Settings.Dynamic;
+
+namespace HaAgent.Postgres.Configuration.Preflight;
+
+/// <summary>Judges a proposed dynamic configuration by what the local server accepts.</summary>
+public interface IConfigValidator
+{
+    /// <summary>The parameters that the server accepts; null if they are not known yet.</summary>
+    IParameterCatalog? Catalog { get; }
+
+    /// <summary>Describes the logins that the proposed <c>pg_hba</c> would lock out.</summary>
+    IEnumerable<string> FindNewLockouts(JsonObject proposed);
+}

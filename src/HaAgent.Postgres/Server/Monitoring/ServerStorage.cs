@@ -1,0 +1,69 @@
+using System.Net.Sockets;
+using System.Text.Json.Nodes;
+using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
+using HaAgent.Platform.Linux;
+using HaAgent.Platform.Processes;
+using HaAgent.Postgres.Configuration.Files;
+using HaAgent.Postgres.Configuration.Settings;
+using HaAgent.Postgres.Server.Control;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Postgres.Server.Monitoring;
+
+/// <summary>Tracks the process and the markers of the data directory, for work that replaces or deletes data.</summary>
+internal abstract class ServerStorage : ServerClient
+{
+    protected ServerStorage(PostgresOptions options, JsonObject dynamicConfig, TimeProvider clock, ILogger log)
+        : base(options, dynamicConfig, clock, log)
+    {
+        Events = new KernelEvents();
+        CreationMarker = new CreationMarker(options);
+        RewindMarker = new RewindMarker(options);
+        Postmaster = new Postmaster(options.DataDirectory, Events, clock);
+        Backups = new ConfigFileBackups(options);
+        Layout = new ConfigLayoutValidator(options);
+        Fallback = new StartFallback(options);
+    }
+
+    public KernelEvents Events { get; }
+
+    public CreationMarker CreationMarker { get; }
+    public RewindMarker RewindMarker { get; }
+
+    public Postmaster Postmaster { get; }
+
+    /// <summary>
+    /// Held from the spawn of a postmaster until <see cref="Postmaster"/> tracks the new process. In that interval the
+    /// postmaster may already have read its configuration, although no process is reported. Other code takes this lock
+    /// to wait for the end of that interval.
+    /// </summary>
+    public Lock SpawnGate { get; } = new();
+
+    public ConfigFileBackups Backups { get; }
+
+    public ConfigLayoutValidator Layout { get; }
+
+    public StartFallback Fallback { get; }
+
+    /// <summary>Searches for a server now, and returns whether there is none. Call it before changing data.</summary>
+    /// <remarks>The cached state shows a server that was started by hand only after the next poll.</remarks>
+    public bool VerifyStopped()
+    {
+        if (Postmaster.Process is ServerProcess.None)
+        {
+            Postmaster.AdoptByScan();
+        }
+
+        if (Postmaster.Process is not ServerProcess.None || Postmaster.HasUnidentifiedProcesses())
+        {
+            return false;
+        }
+
+        // A server in other namespaces shows only in its lock file and its socket.
+        var mayBeLocked =
+            File.Exists(Path.Combine(DataDirectory, PostmasterPidFile.Name))
+            && OptionalRead.Run(() => PostmasterPidFile.TryRead(DataDirectory))?.Pid != Postmaster.LastExitedPid;
+        return !mayBeLocked || ConnectToOwnAddress() != SocketError.Success;
+    }
+}
