@@ -11,8 +11,8 @@ internal static class EarlierBuild
     /// <summary>The variable that names a directory with the earlier <c>haagent</c> and <c>haagentctl</c>.</summary>
     public const string Variable = "HAAGENT_TEST_EARLIER_BUILD";
 
-    /// <summary>The commit that is used while no earlier commit has a release tag.</summary>
-    private const string FallbackCommit = "bc16f49230cd3db240588ff4704a1f95890a38b2";
+    /// <summary>Before the first release, the test starts from the commit that has added this file.</summary>
+    private const string VersionPolicy = "docs/adr/0089-version-policy.md";
 
     /// <summary>Returns the directory that <see cref="Variable"/> names, or else that of a cached build.</summary>
     /// <exception cref="BuildException">The git history lacks the commit, or the compilation failed.</exception>
@@ -23,7 +23,12 @@ internal static class EarlierBuild
             return Path.GetFullPath(ready);
         }
 
-        var revision = await Git.FindEarlierReleaseAsync(cancellation) is [_, ..] tag ? tag : FallbackCommit;
+        var revision = await Git.FindEarlierReleaseAsync(cancellation) is [_, ..] tag ? tag : await Git.FindAdditionAsync(VersionPolicy, cancellation);
+        if (revision.Length == 0)
+        {
+            throw new BuildException("The upgrade test needs the git history.");
+        }
+
         var directory = Path.Join(Paths.Artifacts, "earlier-build", revision);
         if (!Directory.Exists(directory))
         {
