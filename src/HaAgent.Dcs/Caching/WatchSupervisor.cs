@@ -1,8 +1,6 @@
 using HaAgent.Dcs.Transport;
 using HaAgent.Model.Values;
 using Microsoft.Extensions.Logging;
-using Polly;
-using Polly.Retry;
 
 namespace HaAgent.Dcs.Caching;
 
@@ -19,44 +17,40 @@ internal sealed partial class WatchSupervisor(DcsConnection connection, TimeSpan
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
 
     private readonly RetryBackoff _backoff = new(MinBackoff, MaxBackoff) { Delay = MinBackoff };
-    private Instant _startedAt;
     private Instant _nextLogAt;
 
     /// <summary>Runs until it is canceled, and then throws <see cref="OperationCanceledException"/>.</summary>
     public async Task RunAsync(Func<CancellationToken, Task> watch, CancellationToken cancellationToken)
     {
-        var retry = new RetryStrategyOptions
+        while (true)
         {
-            MaxRetryAttempts = int.MaxValue,
-            ShouldHandle = _ => new(!cancellationToken.IsCancellationRequested),
-            DelayGenerator = ended => new(PlanRestart(ended.Outcome.Exception)),
-        };
-        var pipeline = new ResiliencePipelineBuilder { TimeProvider = connection.Clock }
-            .AddRetry(retry)
-            .Build();
+            var startedAt = connection.Now;
+            try
+            {
+                await watch(cancellationToken);
+            }
+            catch (Exception e) when (!cancellationToken.IsCancellationRequested)
+            {
+                Report(e);
+            }
 
-        // The simulator is deterministic only if all code stays on its synchronization context.
-        var context = ResilienceContextPool.Shared.Get(continueOnCapturedContext: true, cancellationToken);
-        await pipeline.ExecuteAsync(WatchAsync, context);
+            // Back off only between short watches, which could flood the DCS.
+            if (connection.Now - startedAt > MaxBackoff)
+            {
+                _backoff.Delay = firstDelay;
+            }
 
-        async ValueTask WatchAsync(ResilienceContext attempt)
-        {
-            _startedAt = connection.Now;
-            await watch(attempt.CancellationToken);
+            await Task.Delay(_backoff.Take(), connection.Clock, cancellationToken);
         }
     }
 
-    private TimeSpan PlanRestart(Exception? error)
+    private void Report(Exception error)
     {
-        if (error is not null && connection.Now >= _nextLogAt)
+        if (connection.Now >= _nextLogAt)
         {
             _nextLogAt = connection.Now + LogInterval;
             LogCrash(connection.Log, error);
         }
-
-        // Back off only between short watches, which could flood the DCS.
-        _backoff.Delay = connection.Now - _startedAt > MaxBackoff ? firstDelay : _backoff.Delay;
-        return _backoff.Take();
     }
 
     [LoggerMessage(

@@ -72,11 +72,9 @@ public class DependencyTests
         Assert.DoesNotContain(forbidden, AssemblyReferences(Assembly.Load(project).Location));
 
     /// <summary>A generic retry could repeat a lease renewal or a promotion after its deadline.</summary>
-    /// <remarks>The watch only reads, and no lease request waits for it.</remarks>
     [Fact]
     public void LeasePathDoesNotUsePolly() =>
-        Assert.Equal(
-            ["src/HaAgent.Dcs/Caching/WatchSupervisor.cs"],
+        Assert.Empty(
             SourceFile
                 .All.Where(file => file.IsProduct && IsOnLeasePath(file))
                 .Where(file => file.Text.Contains("using Polly", StringComparison.Ordinal))

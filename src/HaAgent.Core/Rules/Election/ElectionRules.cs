@@ -483,7 +483,7 @@ internal static class ElectionRules
             return null;
         }
 
-        if (view.State.Dcs.Loss is not { Cause: not LockEndCause.Released, At: var lostAt })
+        if (view.State.Dcs.Loss is not { At: var lostAt } loss || loss.Cause == LockEndCause.Released)
         {
             return null;
         }

@@ -35,7 +35,7 @@ internal static class RunningJobRules
 
     private static Decision? GrantOrDenyPermission(NodeView view)
     {
-        if (view.Job is not { PendingPermission: not null } job)
+        if (view.Job is not { } job || job.PendingPermission is null)
         {
             return null;
         }

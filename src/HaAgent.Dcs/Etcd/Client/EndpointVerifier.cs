@@ -171,7 +171,7 @@ internal sealed class EndpointVerifier(EtcdConnection connection, DcsMark record
         };
     }
 
-    /// <summary>Returns whether the node has used another etcd. Deleting the keys does not lower the revision.</summary>
+    /// <summary>Returns whether the node has used another etcd. A deletion does not lower the revision.</summary>
     private bool DiffersFromRecord(ResponseHeader read) =>
         recordedMark.ClusterId != 0
         && (read.ClusterId != recordedMark.ClusterId || read.Revision < recordedMark.Version.ToNumber());

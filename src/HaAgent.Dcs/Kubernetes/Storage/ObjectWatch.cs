@@ -99,7 +99,11 @@ internal sealed class ObjectWatch(ObjectStore store, ApiConnection connection)
                 return;
             }
 
-            (checkpoint, checkedAt) = isCheckDue ? (store.Current, connection.Now) : (checkpoint, checkedAt);
+            if (isCheckDue)
+{
+checkpoint = store.Current;
+checkedAt = connection.Now;
+}
 
             // A timer is rounded down to milliseconds.
             await signal

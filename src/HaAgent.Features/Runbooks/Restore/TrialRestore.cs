@@ -148,9 +148,9 @@ public sealed class TrialRestore
                 cancellationToken,
                 settings: SessionSettings.ForScript(PostgresVersion.Unknown)
             );
-            if (
-                await session.QueryAsync(BackupSchema.CheckQuery.Read(_settings)) is not [[not (null or false), ..], ..]
-            )
+            var rows = await session.QueryAsync(BackupSchema.CheckQuery.Read(_settings));
+            var firstValue = rows.FirstOrDefault()?.FirstOrDefault();
+            if (firstValue is null or false)
             {
                 throw new StepFailedException("haagent.backup.check_query has returned false, null or no row");
             }
