@@ -1,3 +1,4 @@
+using HaAgent.Model.Settings;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
 

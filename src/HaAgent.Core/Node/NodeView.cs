@@ -60,7 +60,7 @@ public sealed record NodeView(
     /// <summary>The output of the last failed job, until a job of its kind succeeds. No rule reads it.</summary>
     public string? LastJobError { get; init; }
 
-    /// <inheritdoc cref="IConnectionPoolers.CanPause"/>
+    /// <summary>Whether any poolers are configured to be paused before the primary stops.</summary>
     public bool CanPausePoolers { get; init; }
 
     /// <summary>The state of the floating IP addresses, or null if none is configured.</summary>

@@ -1,3 +1,4 @@
+using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Reasons;

@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using System.Text.Json.Nodes;
 using HaAgent.Ctl.Events;
 using HaAgent.Ctl.Execution;
@@ -14,7 +15,7 @@ internal static class ConfigPatch
     /// <summary>Writes the configuration unless it has changed since <paramref name="cluster"/> was read.</summary>
     /// <param name="patch">May be empty, which changes only the key's version.</param>
     /// <returns>An error message, or null on success.</returns>
-    public static async Task<string?> WriteAsync(CtlContext context, ClusterState cluster, JsonObject patch)
+    public static async Task<ErrorMessage?> WriteAsync(CtlContext context, ClusterState cluster, JsonObject patch)
     {
         if (cluster.Config is not { } stored || DynamicDocument.Parse(stored.Json) is not { } before)
         {

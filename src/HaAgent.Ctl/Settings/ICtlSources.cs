@@ -1,3 +1,4 @@
+using HaAgent.Model.Settings;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Interaction;
 using HaAgent.Dcs.Contracts;

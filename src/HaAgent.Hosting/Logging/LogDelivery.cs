@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using Serilog.Core;
 using Serilog.Events;
 
@@ -37,8 +38,8 @@ internal sealed class LogDelivery(
         lost.CountWriteFailure();
         if (problem != _lastProblem)
         {
-            _lastProblem = problem;
-            LoggingLog.WriteFailed(CreateDirectLogger(report => fallbackSink?.Emit(report)), problem);
+            _lastProblem = problem.Text;
+            LoggingLog.WriteFailed(CreateDirectLogger(report => fallbackSink?.Emit(report)), problem.Text);
         }
 
         fallbackSink?.Emit(logEvent);
@@ -47,7 +48,7 @@ internal sealed class LogDelivery(
     public void Dispose() => (sink as IDisposable)?.Dispose();
 
     /// <returns>Null if the record was written; otherwise the error message.</returns>
-    private string? TryWrite(LogEvent logEvent)
+    private ErrorMessage? TryWrite(LogEvent logEvent)
     {
         try
         {

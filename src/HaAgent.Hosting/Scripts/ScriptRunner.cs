@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using System.Collections.Immutable;
 using System.Diagnostics;
 using HaAgent.Configuration.Local;
@@ -67,12 +68,12 @@ internal sealed class ScriptRunner(TimeProvider clock, ILogger logger, Action<Pr
             return StepResult.Ok(elapsed);
         }
 
-        ScriptLog.Failed(logger, name, elapsed.TotalSeconds, failure);
-        return StepResult.Failed(failure, elapsed);
+        ScriptLog.Failed(logger, name, elapsed.TotalSeconds, failure.Text);
+        return StepResult.Failed(failure.Text, elapsed);
     }
 
     /// <returns>The reason for the failure; null on success.</returns>
-    private async Task<string?> ExecuteAsync(
+    private async Task<ErrorMessage?> ExecuteAsync(
         string name,
         ImmutableArray<string> command,
         TimeSpan timeout,

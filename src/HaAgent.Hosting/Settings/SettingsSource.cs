@@ -487,7 +487,7 @@ internal sealed class SettingsSource : ISettingsSource
     {
         if (DynamicConfigurationCache.Write(_options.Postgres.DataDirectory, dynamic) is { } problem)
         {
-            HostLog.Notice(_logger, problem);
+            HostLog.Notice(_logger, problem.Text);
         }
     }
 }

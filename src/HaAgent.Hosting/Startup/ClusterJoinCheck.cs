@@ -1,3 +1,4 @@
+using HaAgent.Model.Settings;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Hosting.Logging;
 using HaAgent.Hosting.Rest;

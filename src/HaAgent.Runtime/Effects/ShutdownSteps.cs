@@ -223,7 +223,7 @@ internal sealed class ShutdownSteps(
             token => poolers.PauseAsync(isAgentExiting, token),
             cancellationToken
         );
-        return obstacle is null ? null : new JobResult.Aborted(obstacle);
+        return obstacle is null ? null : new JobResult.Aborted(obstacle.Text);
     }
 
     /// <summary>Runs the <c>before_stop</c> script, if there is one, until it ends or the server exits.</summary>

@@ -26,7 +26,7 @@ internal sealed class WalTransfer(IServerWal postgres, IPeers peers, TimeProvide
     }
 
     /// <returns>An error message, or null on success.</returns>
-    private async Task<string?> SendAsync(
+    private async Task<ErrorMessage?> SendAsync(
         JobSpec.SendWal job,
         WalRecipient recipient,
         CancellationToken cancellationToken

@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using HaAgent.Core.Node;
 
 namespace HaAgent.Runtime.Ports;
@@ -22,5 +23,5 @@ public interface IConnectionPoolers
     /// <param name="isAgentExiting">Whether the primary stops because the agent exits. The result is then null.</param>
     /// <returns>A message if open transactions forbid the shutdown; otherwise null.</returns>
     /// <exception cref="OperationCanceledException">The token was canceled. The call then ends at once.</exception>
-    Task<string?> PauseAsync(bool isAgentExiting, CancellationToken cancellationToken);
+    Task<ErrorMessage?> PauseAsync(bool isAgentExiting, CancellationToken cancellationToken);
 }

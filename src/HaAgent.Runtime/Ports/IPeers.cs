@@ -35,7 +35,7 @@ public interface IPeers
     /// <summary>Sends <c>POST /wal</c> to a member, which appends the chunk to the WAL of its standby.</summary>
     /// <param name="publicKey">The member's <see cref="Member.WalKey"/>.</param>
     /// <returns>Null if the member has stored the chunk; otherwise an error message.</returns>
-    Task<string?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout);
+    Task<ErrorMessage?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout);
 
     /// <summary>Probes a member's ports at intervals, until a probe has no connection accepted.</summary>
     /// <param name="stopRepeating">Makes the current probe the last one. At least one probe is always made.</param>

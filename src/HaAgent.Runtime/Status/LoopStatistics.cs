@@ -1,3 +1,4 @@
+using HaAgent.Diagnostics.Events;
 using System.Collections.Immutable;
 using HaAgent.Core.Reasons;
 using HaAgent.Model.Events;

@@ -34,9 +34,9 @@ internal sealed class SimPeers(
         CancellationToken cancellationToken
     ) => [.. await Task.WhenAll(peers.Select(peer => RequestFailsafePromise(peer, timeout)))];
 
-    public Task<string?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout)
+    public Task<ErrorMessage?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout)
     {
-        var completion = new TaskCompletionSource<string?>();
+        var completion = new TaskCompletionSource<ErrorMessage?>();
         var target = new Uri(peer.ApiUrl).Host;
         void Complete(string? error) => caller.Deliver(() => completion.TrySetResult(error));
 

@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using HaAgent.Core.Node;
 using HaAgent.Runtime.Ports;
 
@@ -25,7 +26,7 @@ internal sealed class SimPoolers(SimPoolerBehavior behavior, TimeProvider clock)
 
     public bool CanPause => behavior.HasLongTransaction;
 
-    public async Task<string?> PauseAsync(bool isAgentExiting, CancellationToken cancellationToken)
+    public async Task<ErrorMessage?> PauseAsync(bool isAgentExiting, CancellationToken cancellationToken)
     {
         await Task.Delay(PauseTimeout, clock, cancellationToken);
         return isAgentExiting ? null : "a transaction is still open";

@@ -53,8 +53,8 @@ internal sealed class FakeFailsafePeers(VirtualClock time) : IPeers
         ];
     }
 
-    public Task<string?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout) =>
-        Task.FromResult<string?>("connection refused");
+    public Task<ErrorMessage?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout) =>
+        Task.FromResult<ErrorMessage?>("connection refused");
 
     public Task<HostReading> ProbeHostAsync(Member member, CancellationToken stopRepeating) =>
         Task.FromResult(new HostReading(HostResponse.Accepted, StartedAt: default));

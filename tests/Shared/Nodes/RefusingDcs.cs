@@ -128,8 +128,8 @@ internal sealed class UnreachablePeers : IPeers
                 .ToImmutableArray()
         );
 
-    public Task<string?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout) =>
-        Task.FromResult<string?>("connection refused");
+    public Task<ErrorMessage?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout) =>
+        Task.FromResult<ErrorMessage?>("connection refused");
 
     public Task<HostReading> ProbeHostAsync(Member member, CancellationToken stopRepeating) =>
         Task.FromResult(new HostReading(HostResponse.Accepted, StartedAt: default));

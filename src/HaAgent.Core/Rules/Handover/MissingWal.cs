@@ -1,3 +1,4 @@
+using HaAgent.Model.Cluster;
 using System.Collections.Immutable;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;

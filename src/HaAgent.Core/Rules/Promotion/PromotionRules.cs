@@ -25,7 +25,7 @@ namespace HaAgent.Core.Rules.Promotion;
 internal static class PromotionRules
 {
     /// <summary>
-    /// Releases the lock after a failed promotion. <see cref="StoppedServerRules"/> includes this rule too, because the
+    /// Releases the lock after a failed promotion. <c>StoppedServerRules</c> includes this rule too, because the
     /// server may have exited during the promotion.
     /// </summary>
     public static readonly Rule ReleaseAfterFailure = new(

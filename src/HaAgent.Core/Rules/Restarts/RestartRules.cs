@@ -12,7 +12,7 @@ namespace HaAgent.Core.Rules.Restarts;
 
 /// <summary>
 /// Rules for a restart that an operator has requested. These rules stop the server. Outside a pause,
-/// <see cref="StoppedServerRules"/> starts the server again, with all the checks that precede a start.
+/// <c>StoppedServerRules</c> starts the server again, with all the checks that precede a start.
 /// </summary>
 internal static class RestartRules
 {

@@ -1,3 +1,4 @@
+using HaAgent.Core.State.WriteFaults;
 using System.Collections.Immutable;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;

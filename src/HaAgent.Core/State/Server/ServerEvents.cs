@@ -56,7 +56,7 @@ public sealed record WritesProbed(WriteProbeResult Result) : NodeEvent;
 public sealed record StepDownStarted(Instant At) : NodeEvent;
 
 /// <summary>The agent has begun to fence a server because one of its processes hangs.</summary>
-/// <param name="Recurrences">See <see cref="WriteHealth.LastHang"/>.</param>
+/// <param name="Recurrences">See <c>WriteHealth.LastHang</c>.</param>
 public sealed record HungServerFenced(Instant At, int Recurrences) : NodeEvent;
 
 /// <summary>The agent has sent SIGKILL to a server whose shutdown hung.</summary>

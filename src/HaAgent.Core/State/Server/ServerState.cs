@@ -1,3 +1,4 @@
+using HaAgent.Model.Settings;
 using System.Collections.Immutable;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;

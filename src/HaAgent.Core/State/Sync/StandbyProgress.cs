@@ -63,7 +63,7 @@ public sealed record StandbyProgress
         ImmutableDictionary<string, Instant>.Empty.WithComparers(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>
-    /// When the last step of the <see cref="SyncPlan"/> ended; null if no step has ended. Older probes and DCS
+    /// When the last step of the <c>SyncPlan</c> ended; null if no step has ended. Older probes and DCS
     /// snapshots do not reflect that step.
     /// </summary>
     public Instant? LastStepEndedAt { get; private init; }

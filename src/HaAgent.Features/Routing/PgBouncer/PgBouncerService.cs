@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using HaAgent.Core.Node;
 using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Options;
@@ -91,14 +92,14 @@ internal sealed class PgBouncerService : IConnectionPoolers, IReloadable, IAsync
         Wake();
     }
 
-    public async Task<string?> PauseAsync(bool isAgentExiting, CancellationToken cancellationToken)
+    public async Task<ErrorMessage?> PauseAsync(bool isAgentExiting, CancellationToken cancellationToken)
     {
         if (!CanPause || _options is not { } options || _context.Statuses.Latest is not { } status)
         {
             return null;
         }
 
-        string? obstacle = null;
+        ErrorMessage? obstacle = null;
         var pauser = new PoolerPauser(_context, options, status, _resumer);
         _pausing = _context.RunInBackground(async () =>
             obstacle = await pauser.PauseAsync(isAgentExiting, cancellationToken)

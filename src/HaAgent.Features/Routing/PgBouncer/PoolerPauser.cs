@@ -43,7 +43,7 @@ internal sealed class PoolerPauser(
     private TimeSpan DrainTimeout => options.PauseTimeout < _limit / 2 ? options.PauseTimeout : _limit / 2;
 
     /// <inheritdoc cref="HaAgent.Runtime.Ports.IConnectionPoolers.PauseAsync"/>
-    public async Task<string?> PauseAsync(bool isAgentExiting, CancellationToken cancellationToken)
+    public async Task<ErrorMessage?> PauseAsync(bool isAgentExiting, CancellationToken cancellationToken)
     {
         if (context.Cluster is not { } cluster)
         {
@@ -110,7 +110,7 @@ internal sealed class PoolerPauser(
     private SqlAddress? FindPrimary(ClusterState cluster) =>
         SqlAddress.FromConnUrl(cluster.FindMember(status.Name)?.ConnUrl);
 
-    private string? HandleObstacle(Obstacle obstacle, bool isAgentExiting)
+    private ErrorMessage? HandleObstacle(Obstacle obstacle, bool isAgentExiting)
     {
         if (!isAgentExiting && !options.TerminatesOnTimeout)
         {

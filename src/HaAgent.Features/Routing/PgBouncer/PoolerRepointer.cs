@@ -86,7 +86,7 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
             var databases = await _console.PollDatabasesAsync(cancellationToken);
             if (problem is null && !isMonitoredOnly && Target is { } target)
             {
-                problem = await ApplyAsync(target, entries, databases, cancellationToken);
+                problem = (await ApplyAsync(target, entries, databases, cancellationToken))?.Text;
             }
 
             await Outage.ResumeIfDueAsync(cancellationToken);
@@ -144,7 +144,7 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
 
     /// <summary>Reloads the pooler if it does not use the file's content.</summary>
     /// <returns>A message if the pooler still does not point to the target; otherwise null.</returns>
-    private async Task<string?> ApplyAsync(
+    private async Task<ErrorMessage?> ApplyAsync(
         PoolerTarget target,
         IReadOnlyList<string> entries,
         IReadOnlyList<PooledDatabase> databases,

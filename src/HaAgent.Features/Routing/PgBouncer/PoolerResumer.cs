@@ -109,7 +109,7 @@ internal sealed class PoolerResumer(PoolerContext context, CancellationToken sto
         var problem = await ResumeAsync(attempt, pooler, console);
         if (problem is not null)
         {
-            PgBouncerLog.NotResumed(context.Logger, problem);
+            PgBouncerLog.NotResumed(context.Logger, problem.Text);
         }
 
         if (problem is not null || !await TryRemoveAsync(attempt, pooler))
@@ -214,7 +214,7 @@ internal sealed class PoolerResumer(PoolerContext context, CancellationToken sto
         !attempt.IsOwn && context.Cluster is { } cluster && !PoolerPauseKey.Lists(cluster, attempt.Pause, pooler);
 
     /// <returns>The error message, or null if all databases have been resumed.</returns>
-    private async Task<string?> ResumeAsync(Attempt attempt, PausedPooler pooler, PgBouncerConsole console)
+    private async Task<ErrorMessage?> ResumeAsync(Attempt attempt, PausedPooler pooler, PgBouncerConsole console)
     {
         try
         {

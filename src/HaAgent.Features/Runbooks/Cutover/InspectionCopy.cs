@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using HaAgent.Features.Runbooks.Backup;
 using HaAgent.Model.Operations;
 using HaAgent.Platform.FileSystem;
@@ -28,7 +29,7 @@ internal sealed class InspectionCopy(ServerStorage context, PrivateServer origin
     /// <summary>Copies the original's data, and starts <see cref="Server"/> on it.</summary>
     /// <param name="session">A connection to the original.</param>
     /// <returns>Null, or the cause of a failure, after which the copy is removed.</returns>
-    public async Task<string?> TryStartAsync(BackupTool tool, SqlSession session, CancellationToken cancellationToken)
+    public async Task<ErrorMessage?> TryStartAsync(BackupTool tool, SqlSession session, CancellationToken cancellationToken)
     {
         // At the end of the archive, the original is not paused, and new WAL could remove files during the copy.
         var isFollowing = File.Exists(Path.Join(original.Data, DataDirectoryReader.StandbySignal));
@@ -42,7 +43,7 @@ internal sealed class InspectionCopy(ServerStorage context, PrivateServer origin
         return problem;
     }
 
-    private async Task<string?> TryCreateAsync(BackupTool tool, SqlSession session, CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> TryCreateAsync(BackupTool tool, SqlSession session, CancellationToken cancellationToken)
     {
         try
         {

@@ -112,7 +112,7 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
         return [.. peers.Zip(replies, (peer, reply) => FailsafeResponseParser.Parse(peer.Name, reply))];
     }
 
-    public async Task<string?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout)
+    public async Task<ErrorMessage?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout)
     {
         var deadline = Instant.Now(_clock) + timeout;
         var encryption = Task.Run(() => WalCipher.ForThisProcess.Encrypt(chunk, publicKey));

@@ -1,3 +1,4 @@
+using HaAgent.Model.Settings;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Postgres.Configuration.Parameters;

@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Postgres.Configuration.Files;
@@ -20,7 +21,7 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
 
     public async Task<StepResult> RunAsync(string names, CancellationToken cancellationToken)
     {
-        string? overrideError = null;
+        ErrorMessage? overrideError = null;
         var result = await StepRunner.RunSqlAsync(
             context,
             "changing " + SyncStandbyNamesSetting.Parameter,
@@ -36,7 +37,7 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
                 return overrideError is null ? await ReloadAsync(names, hasChanged, cancellationToken) : null;
             }
         );
-        return overrideError is null ? result : StepResult.Failed(overrideError, result.Duration);
+        return overrideError is null ? result : StepResult.Failed(overrideError.Text, result.Duration);
     }
 
     /// <summary>
@@ -47,7 +48,7 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
     /// <returns>
     /// An error message if a primary keeps a value other than <paramref name="names"/>; otherwise null.
     /// </returns>
-    private string? HandleAlterSystemOverride(string names)
+    private ErrorMessage? HandleAlterSystemOverride(string names)
     {
         if (PgControlFile.Read(context.DataDirectory).State != ControlState.InProduction)
         {
@@ -67,7 +68,7 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
         return problem;
     }
 
-    private async Task<string?> ReloadAsync(string names, bool hasFileChanged, CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> ReloadAsync(string names, bool hasFileChanged, CancellationToken cancellationToken)
     {
         var previousNames = (context.Readings.Latest.Sql as SqlReading.Answered)?.SynchronousStandbyNames;
         if ((hasFileChanged || previousNames != names) && !await context.PgCtl.ReloadAsync())

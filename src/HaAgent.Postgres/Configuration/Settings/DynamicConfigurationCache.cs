@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings.Dynamic;
@@ -25,7 +26,7 @@ public static class DynamicConfigurationCache
 
     /// <summary>Replaces the file atomically if its content differs.</summary>
     /// <returns>Null on success, otherwise an error message. The next configuration change retries the write.</returns>
-    public static string? Write(string dataDirectory, JsonObject dynamicConfig)
+    public static ErrorMessage? Write(string dataDirectory, JsonObject dynamicConfig)
     {
         var path = Path.Combine(dataDirectory, FileName);
         try

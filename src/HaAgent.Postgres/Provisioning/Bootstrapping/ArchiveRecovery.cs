@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using HaAgent.Model.Server;
 using HaAgent.Platform.FileSystem;
 using HaAgent.Platform.Linux;
@@ -44,7 +45,7 @@ internal sealed class ArchiveRecovery(ServerContext context)
     /// <summary>Runs the recovery.</summary>
     /// <param name="recoverySettings">The recovery settings.</param>
     /// <returns>An error message, or null if the server has finished recovery and shut down.</returns>
-    public async Task<string?> RunAsync(
+    public async Task<ErrorMessage?> RunAsync(
         FilePlan plan,
         SortedDictionary<string, string> recoverySettings,
         CancellationToken cancellationToken

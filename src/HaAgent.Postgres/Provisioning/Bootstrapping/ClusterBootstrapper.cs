@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using HaAgent.Model.Server;
 using HaAgent.Platform.FileSystem;
 using HaAgent.Platform.Processes;
@@ -33,7 +34,7 @@ internal sealed class ClusterBootstrapper(
     public Task<StepResult> CompleteBootstrapAsync(CancellationToken cancellationToken) =>
         StepRunner.RunAsync(context, "creating users", () => CreateRolesAndRunScriptAsync(cancellationToken));
 
-    private async Task<string?> InitDbAsync(CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> InitDbAsync(CancellationToken cancellationToken)
     {
         var problem = context.Layout.ValidateForCreation(context.Configuration)?.Text
             ?? directoryManager.PrepareForCreation("initdb");
@@ -66,7 +67,7 @@ internal sealed class ClusterBootstrapper(
         return null;
     }
 
-    private async Task<string?> CreateRolesAndRunScriptAsync(CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> CreateRolesAndRunScriptAsync(CancellationToken cancellationToken)
     {
         var options = context.Options;
         await RunWithoutStatementLoggingAsync(
@@ -115,7 +116,7 @@ internal sealed class ClusterBootstrapper(
         }
     }
 
-    private async Task<string?> RunInitDbAsync(CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> RunInitDbAsync(CancellationToken cancellationToken)
     {
         var options = context.Options;
         List<string> arguments = [.. options.InitDbArguments];
@@ -181,7 +182,7 @@ internal sealed class ClusterBootstrapper(
             && !binary.Version.Has(PostgresCapability.ScramByDefault);
     }
 
-    private async Task<string?> RunPostBootstrapAsync(CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> RunPostBootstrapAsync(CancellationToken cancellationToken)
     {
         var options = context.Options;
         var endpoint = context.Connections.GetLocalEndpoint(

@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Postgres.Configuration.Files;
@@ -29,7 +30,7 @@ internal sealed class CustomBootstrap(
     public Task<StepResult> InitializeAsync(BootstrapMethod method, CancellationToken cancellationToken) =>
         StepRunner.RunAsync(context, $"bootstrap.{method.Name}", () => CreateOrCleanUpAsync(method, cancellationToken));
 
-    private async Task<string?> CreateOrCleanUpAsync(BootstrapMethod method, CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> CreateOrCleanUpAsync(BootstrapMethod method, CancellationToken cancellationToken)
     {
         var problem = RecoveryTarget.Validate(method)
             ?? context.Layout.ValidateForCreation(context.Configuration)?.Text
@@ -73,7 +74,7 @@ internal sealed class CustomBootstrap(
         }
     }
 
-    private Task<string?> RunCommandAsync(BootstrapMethod method, CancellationToken cancellationToken) =>
+    private Task<ErrorMessage?> RunCommandAsync(BootstrapMethod method, CancellationToken cancellationToken) =>
         _command.RunAsync(
             "bootstrap." + method.Name,
             method.Invocation.Command[0],
@@ -83,7 +84,7 @@ internal sealed class CustomBootstrap(
             cancellationToken
         );
 
-    private async Task<string?> RestoreAndRecoverAsync(BootstrapMethod method, CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> RestoreAndRecoverAsync(BootstrapMethod method, CancellationToken cancellationToken)
     {
         var options = context.Options;
         var reporter = new CopySizeReporter(context);
@@ -115,7 +116,7 @@ internal sealed class CustomBootstrap(
             ?? await RecoverAsync(recoverySettings, cancellationToken);
     }
 
-    private async Task<string?> RecoverAsync(
+    private async Task<ErrorMessage?> RecoverAsync(
         SortedDictionary<string, string>? recoverySettings,
         CancellationToken cancellationToken
     )

@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using HaAgent.Platform.Processes;
 using HaAgent.Postgres.Configuration.Files;
 using HaAgent.Postgres.Connections.Sql;
@@ -22,7 +23,7 @@ internal static class SuperuserPassword
     /// replay the WAL. Leaving the replay to the first regular start could exceed the start timeout.
     /// </param>
     /// <returns>An error message, or null on success.</returns>
-    public static async Task<string?> SetAsync(
+    public static async Task<ErrorMessage?> SetAsync(
         ServerContext context,
         FilePlan plan,
         bool isWalReplayed,

@@ -23,8 +23,8 @@ internal sealed class CopySizeReporter(ServerStorage context, TimeSpan pollInter
     /// </param>
     /// <returns>An error message, or null on success.</returns>
     /// <exception cref="StalledException">The copy has stalled.</exception>
-    public Task<string?> RunAsync(
-        Func<CancellationToken, Task<string?>> copy,
+    public Task<ErrorMessage?> RunAsync(
+        Func<CancellationToken, Task<ErrorMessage?>> copy,
         bool isCustom,
         bool hasExistingFiles,
         CancellationToken cancellationToken
@@ -33,7 +33,7 @@ internal sealed class CopySizeReporter(ServerStorage context, TimeSpan pollInter
         var probe = new WorkProbe(context, "the creation of the data directory") { MayPoll = isCustom };
         return probe.RunAsync(CopyAndReportAsync, cancellationToken);
 
-        async Task<string?> CopyAndReportAsync(CancellationToken token)
+        async Task<ErrorMessage?> CopyAndReportAsync(CancellationToken token)
         {
             using var timer = new PeriodicTimer(pollInterval, context.Clock);
             var reporting = ReportAsync(timer, isCustom, hasExistingFiles);

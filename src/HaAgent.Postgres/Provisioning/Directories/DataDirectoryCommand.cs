@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using HaAgent.Platform.FileSystem;
 using HaAgent.Platform.Processes;
 using HaAgent.Postgres.Server.Control;
@@ -24,7 +25,7 @@ internal sealed class DataDirectoryCommand(ServerClient context, DataDirectoryMa
     /// </param>
     /// <returns>An error message, or null if a valid data directory was created.</returns>
     /// <exception cref="OperationCanceledException">The call was canceled, and the command has exited.</exception>
-    public async Task<string?> RunAsync(
+    public async Task<ErrorMessage?> RunAsync(
         string setting,
         string executable,
         IEnumerable<string> arguments,
@@ -124,7 +125,7 @@ internal sealed class DataDirectoryCommand(ServerClient context, DataDirectoryMa
         }
     }
 
-    private string? ValidateResult(string setting, string systemIdentifier)
+    private ErrorMessage? ValidateResult(string setting, string systemIdentifier)
     {
         if (!File.Exists(Path.Combine(context.DataDirectory, PgControlFile.RelativePath)))
         {

@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using HaAgent.Model.Server;
 using HaAgent.Platform.FileSystem;
 using HaAgent.Postgres.Server.Control;
@@ -23,7 +24,7 @@ internal sealed class DataDirectoryManager(ServerStorage context)
     /// </summary>
     /// <param name="tablespaces">The tablespace directories that the creation method will write to.</param>
     /// <returns>An error message, or null if the directory is now marked and is empty or missing.</returns>
-    public string? PrepareForCreation(string method, params IEnumerable<string> tablespaces)
+    public ErrorMessage? PrepareForCreation(string method, params IEnumerable<string> tablespaces)
     {
         var directory = context.DataDirectory;
         if (!context.VerifyStopped())
@@ -63,7 +64,7 @@ internal sealed class DataDirectoryManager(ServerStorage context)
     /// them. Fails if the control file still exists; <see cref="KeepFilesForReuse"/> must have deleted it.
     /// </summary>
     /// <returns>An error message, or null if no server is running and the directory is now marked.</returns>
-    public string? PrepareForReuse(string method)
+    public ErrorMessage? PrepareForReuse(string method)
     {
         if (ValidateEmptyAndStopped() is { } problem)
         {
@@ -114,7 +115,7 @@ internal sealed class DataDirectoryManager(ServerStorage context)
         }
     }
 
-    private string? ValidateEmptyAndStopped()
+    private ErrorMessage? ValidateEmptyAndStopped()
     {
         if (!context.VerifyStopped())
         {
@@ -169,7 +170,7 @@ internal sealed class DataDirectoryManager(ServerStorage context)
             Task.FromResult(Discard(reason, backlog, replaced, replacement, cancellationToken))
         );
 
-    private string? Discard(
+    private ErrorMessage? Discard(
         DiscardReason reason,
         ArchiveBacklog backlog,
         ReplacedData replaced,
@@ -288,7 +289,7 @@ internal sealed class DataDirectoryManager(ServerStorage context)
     /// those of another major version. The agent does not remove such files, and pg_basebackup rejects a non-empty
     /// directory.
     /// </summary>
-    private string? ValidateTablespaceDirectories()
+    private ErrorMessage? ValidateTablespaceDirectories()
     {
         if (
             context.Configuration.BaseBackupArguments.Any(argument =>

@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using HaAgent.Model.Server;
 using HaAgent.Postgres.Server.Control;
 using HaAgent.Postgres.Server.Monitoring;
@@ -63,7 +64,7 @@ internal sealed class ReplacedData : IDisposable
     /// <summary>Runs a replica creation method, and deletes the kept data if that method needs the space.</summary>
     /// <param name="system">The system identifier of the data that the method copies.</param>
     /// <returns>The method's error message, or null on success.</returns>
-    public async Task<string?> MakeRoomForAsync(string system, Func<Task<string?>> method)
+    public async Task<ErrorMessage?> MakeRoomForAsync(string system, Func<Task<ErrorMessage?>> method)
     {
         _systemBeingCopied = system;
         Wake();
@@ -71,7 +72,7 @@ internal sealed class ReplacedData : IDisposable
         {
             // The free space does not show a quota or a lack of inodes, and a failed method has removed its files.
             var problem = await StepRunner.TryAsync(method);
-            if (problem is not null && ToolMessages.IsOutOfSpace(problem))
+            if (problem is not null && ToolMessages.IsOutOfSpace(problem.Text))
             {
                 lock (_gate)
                 {

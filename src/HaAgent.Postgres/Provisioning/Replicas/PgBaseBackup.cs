@@ -18,9 +18,9 @@ internal sealed partial class PgBaseBackup(ServerContext context, DataDirectoryM
 
     /// <summary>Takes a base backup of the source. If <c>pg_basebackup</c> fails, it is run once more.</summary>
     /// <returns>An error message, or null on success.</returns>
-    public async Task<string?> CopyAsync(UpstreamAddress source, CancellationToken cancellationToken)
+    public async Task<ErrorMessage?> CopyAsync(UpstreamAddress source, CancellationToken cancellationToken)
     {
-        var problem = "";
+        ErrorMessage? problem = "";
         for (var i = 0; i < MaxAttempts; i++)
         {
             if (i > 0)
@@ -36,7 +36,7 @@ internal sealed partial class PgBaseBackup(ServerContext context, DataDirectoryM
 
             // The server collects the backup manifest in a temporary file, and only a superuser can lift the limit on
             // such files.
-            var omitManifest = ToolMessages.ExceedsTempFileLimit(problem);
+            var omitManifest = ToolMessages.ExceedsTempFileLimit(problem.Text);
             problem = await RunToolAsync(source, omitManifest, cancellationToken);
             if (problem is null)
             {
@@ -46,14 +46,14 @@ internal sealed partial class PgBaseBackup(ServerContext context, DataDirectoryM
             PgLog.StepFailed(
                 context.Log,
                 $"base backup of {source.Host}:{source.Port} (attempt {i + 1} of {MaxAttempts})",
-                problem
+                problem.Text
             );
         }
 
         return problem;
     }
 
-    private async Task<string?> RunToolAsync(
+    private async Task<ErrorMessage?> RunToolAsync(
         UpstreamAddress source,
         bool omitManifest,
         CancellationToken cancellationToken

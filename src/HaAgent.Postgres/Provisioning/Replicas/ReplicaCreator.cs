@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Postgres.Connections.Libpq;
@@ -29,7 +30,7 @@ internal sealed class ReplicaCreator(
             () => TryMethodsAsync(plan, cancellationToken)
         );
 
-    private async Task<string?> TryMethodsAsync(ReplicaCreationPlan plan, CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> TryMethodsAsync(ReplicaCreationPlan plan, CancellationToken cancellationToken)
     {
         UpstreamAddress? address = null;
         if (plan.Source is { } source && !UpstreamAddress.TryParse(source.ConnUrl, out address))
@@ -76,10 +77,10 @@ internal sealed class ReplicaCreator(
                 return null;
             }
 
-            problems.Add(problem);
+            problems.Add(problem.Text);
             if (problems.Count < methods.Count)
             {
-                PgLog.MethodFailed(context.Log, method.Name, problem, methods[problems.Count].Name);
+                PgLog.MethodFailed(context.Log, method.Name, problem.Text, methods[problems.Count].Name);
             }
         }
 
@@ -104,7 +105,7 @@ internal sealed class ReplicaCreator(
                 ),
             ];
 
-    private async Task<string?> RunMethodAsync(
+    private async Task<ErrorMessage?> RunMethodAsync(
         ReplicaMethod method,
         UpstreamAddress? source,
         string systemIdentifier,
@@ -120,7 +121,7 @@ internal sealed class ReplicaCreator(
             : await _baseBackup.CopyAsync(source!, cancellationToken);
     }
 
-    private async Task<string?> RunCustomMethodAsync(
+    private async Task<ErrorMessage?> RunCustomMethodAsync(
         ReplicaMethod method,
         MethodCommand invocation,
         UpstreamAddress? source,
@@ -151,7 +152,7 @@ internal sealed class ReplicaCreator(
             (connection, environment) = context.PrepareToolLogin(source, context.Configuration.ReplicationUser);
         }
 
-        string? problem;
+        ErrorMessage? problem;
         try
         {
             problem = await _command.RunAsync(

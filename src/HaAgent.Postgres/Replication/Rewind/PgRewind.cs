@@ -118,7 +118,7 @@ internal sealed class PgRewind(
         }
 
         var detail = $"crash recovery before the rewind: {problem}";
-        if (ToolMessages.ShowsDamagedData(problem))
+        if (ToolMessages.ShowsDamagedData(problem.Text))
         {
             return Report(RewindOutcome.Failed, detail);
         }

@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using System.Text;
 using HaAgent.Model.Server;
 using HaAgent.Platform.FileSystem;
@@ -65,7 +66,7 @@ internal sealed class RewindPreparation(ServerClient context)
             StartupOptions = session.StartupOptions;
             if (isRemote && await EnsureCheckpointAsync(session) is { } problem)
             {
-                return new RewindResult(RewindOutcome.NotStarted, problem);
+                return new RewindResult(RewindOutcome.NotStarted, problem.Text);
             }
 
             var tablespaces = await session.QueryAsync(PostgresQueries.TablespacesToRewind);
@@ -113,7 +114,7 @@ internal sealed class RewindPreparation(ServerClient context)
     /// before version 16 would find nothing to do. The request is made only if the rewind user is a superuser.
     /// </summary>
     /// <returns>An error message, or null if the checkpoint exists or none is needed.</returns>
-    private static async Task<string?> EnsureCheckpointAsync(SqlSession source)
+    private static async Task<ErrorMessage?> EnsureCheckpointAsync(SqlSession source)
     {
         if (await source.QueryAsync(PostgresQueries.LacksCheckpointSincePromotion) is not [[true]])
         {

@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using HaAgent.Platform.Processes;
 using HaAgent.Postgres.Configuration.Files;
 using HaAgent.Postgres.Connections.Sql;
@@ -17,7 +18,7 @@ internal sealed class SingleUserRecovery(ServerContext context)
 {
     /// <summary>Runs the recovery.</summary>
     /// <returns>An error message, or null if the data directory was recovered.</returns>
-    public async Task<string?> RunAsync(CancellationToken cancellationToken)
+    public async Task<ErrorMessage?> RunAsync(CancellationToken cancellationToken)
     {
         File.Delete(Path.Combine(context.DataDirectory, DataDirectoryReader.StandbySignal));
         File.Delete(Path.Combine(context.DataDirectory, "recovery.signal"));

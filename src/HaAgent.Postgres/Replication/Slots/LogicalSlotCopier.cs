@@ -33,7 +33,7 @@ internal sealed class LogicalSlotCopier(ServerStorage context)
             result = await ReadLeaderSlotsAsync(leader, memberSlot, slots, cancellationToken);
             return null;
         });
-        return result ?? LeaderSlots.Unknown(problem ?? "");
+        return result ?? LeaderSlots.Unknown(problem?.Text ?? "");
     }
 
     /// <summary>Copies the leader's slot files into <c>pg_replslot</c>. The local server must be stopped.</summary>
@@ -63,7 +63,7 @@ internal sealed class LogicalSlotCopier(ServerStorage context)
             fetcher = new SlotWalFetcher(context, session, restartLsn, replayed);
             return await fetcher.FetchAsync(slot, FetchTimeout / 2);
         });
-        return new SlotWalFetch(fetcher?.State ?? SlotWalState.Unknown, problem ?? "");
+        return new SlotWalFetch(fetcher?.State ?? SlotWalState.Unknown, problem?.Text ?? "");
     }
 
     private async Task<LeaderSlots> ReadLeaderSlotsAsync(
@@ -85,7 +85,7 @@ internal sealed class LogicalSlotCopier(ServerStorage context)
                     ValidateCopyAsync(leader, slot, (string?)row[4], plannedCopies, cancellationToken)
                 );
                 plannedCopies += problem is null ? 1 : 0;
-                found.Add(new LeaderSlot(slot.Name, catalogXmin, problem ?? ""));
+                found.Add(new LeaderSlot(slot.Name, catalogXmin, problem?.Text ?? ""));
             }
         }
 
@@ -105,7 +105,7 @@ internal sealed class LogicalSlotCopier(ServerStorage context)
         return new LeaderSlots("", found.ToImmutable(), ParseXid(memberSlotRow?[3]));
     }
 
-    private async Task<string?> CopySlotFilesAsync(
+    private async Task<ErrorMessage?> CopySlotFilesAsync(
         Upstream leader,
         ImmutableArray<PermanentSlot> slots,
         CancellationToken cancellationToken
@@ -165,7 +165,7 @@ internal sealed class LogicalSlotCopier(ServerStorage context)
     /// Null if the slot can be copied, an empty string if the slot already exists locally, and otherwise the reason why
     /// it cannot be copied.
     /// </returns>
-    private async Task<string?> ValidateCopyAsync(
+    private async Task<ErrorMessage?> ValidateCopyAsync(
         Upstream leader,
         PermanentSlot slot,
         string? restartLsn,
@@ -233,7 +233,7 @@ internal sealed class LogicalSlotCopier(ServerStorage context)
     /// <remarks>
     /// Without that WAL a copy of the slot is useless, and the local server would be restarted for nothing.
     /// </remarks>
-    private async Task<string?> ValidateWalAvailableAsync(
+    private async Task<ErrorMessage?> ValidateWalAvailableAsync(
         Upstream leader,
         Lsn restartLsn,
         Lsn replayed,

@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using System.Collections.Immutable;
 using System.Text.RegularExpressions;
 using HaAgent.Model.Server;
@@ -12,7 +13,7 @@ internal static partial class ReplicationSlots
 {
     /// <summary>Applies as many changes as possible. A change that is already in effect counts as successful.</summary>
     /// <returns>One message that lists the error of each failed change, or null if none failed.</returns>
-    public static async Task<string?> ChangeAsync(SqlSession session, ImmutableArray<SlotChange> changes)
+    public static async Task<ErrorMessage?> ChangeAsync(SqlSession session, ImmutableArray<SlotChange> changes)
     {
         var problems = new List<string>();
         foreach (var change in changes)

@@ -45,7 +45,7 @@ internal sealed partial class SlotWalFetcher(ServerStorage context, SqlSession p
     /// <returns>
     /// The segment names, and the reason why they cannot be fetched. <c>Problem</c> is null if they can be fetched.
     /// </returns>
-    public async Task<(List<string> Segments, string? Problem)> FindGapAsync()
+    public async Task<(List<string> Segments, ErrorMessage? Problem)> FindGapAsync()
     {
         var walLayout = (await primary.QueryAsync(PostgresQueries.WalLayout))[0];
         var timeline = WalSegment.ParseTimeline((string)walLayout[0]!);
@@ -76,7 +76,7 @@ internal sealed partial class SlotWalFetcher(ServerStorage context, SqlSession p
     /// before all segments are fetched.
     /// </returns>
     /// <exception cref="IOException">A file could not be written, or the local server has stopped.</exception>
-    public async Task<string?> FetchAsync(string slot, TimeSpan budget)
+    public async Task<ErrorMessage?> FetchAsync(string slot, TimeSpan budget)
     {
         var deadline = context.Now + budget;
         var (segments, problem) = await FindGapAsync();
@@ -209,7 +209,7 @@ internal sealed partial class SlotWalFetcher(ServerStorage context, SqlSession p
     /// Returns an error message if the WAL would take more than half of the free space, otherwise null. A full disk
     /// would stop the replica.
     /// </summary>
-    private string? CheckFreeSpace(long neededBytes)
+    private ErrorMessage? CheckFreeSpace(long neededBytes)
     {
         var directory = Path.Combine(context.DataDirectory, WalDirectory);
         var freeBytes = new DriveInfo(UnixFileSystem.GetRealPath(directory) ?? directory).AvailableFreeSpace;

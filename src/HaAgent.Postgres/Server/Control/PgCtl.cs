@@ -99,7 +99,7 @@ internal sealed partial class PgCtl(
     /// and when the postmaster exits.
     /// </summary>
     /// <returns>Null on success, or an error message. Even then, the server may have received the request.</returns>
-    public Task<string?> PromoteAsync(Instant deadline, CancellationToken cancellationToken)
+    public Task<ErrorMessage?> PromoteAsync(Instant deadline, CancellationToken cancellationToken)
     {
         var exited = postmaster.Exited;
         var limit = Instant.Min(deadline, Now + configuration().PgCtlTimeout);
@@ -132,7 +132,7 @@ internal sealed partial class PgCtl(
     public Task EndLastRequestAsync() => _lastRequest?.EndAsync() ?? Task.CompletedTask;
 
     /// <summary>Runs a request on the thread pool, after the previous request has been ended.</summary>
-    private Task<string?> StartRequest(Func<CancellationToken, Task<string?>> run, CancellationToken cancellationToken)
+    private Task<ErrorMessage?> StartRequest(Func<CancellationToken, Task<ErrorMessage?>> run, CancellationToken cancellationToken)
     {
         var previous = _lastRequest;
         var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -191,7 +191,7 @@ internal sealed partial class PgCtl(
     }
 
     /// <returns>An error message, or null on success. A cancellation is returned as an error.</returns>
-    private async Task<string?> RunAsync(Command command, Instant deadline, CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> RunAsync(Command command, Instant deadline, CancellationToken cancellationToken)
     {
         try
         {

@@ -112,7 +112,7 @@ internal sealed class PostmasterStarter(
 
         if (ValidateDataDirectory() is { } problem)
         {
-            return Failed(problem);
+            return Failed(problem.Text);
         }
 
         var source = WalSource.FromUpstream(plan.Follow);
@@ -177,7 +177,7 @@ internal sealed class PostmasterStarter(
     /// <summary>
     /// Returns why a server must not be started from the data directory, or null if the start is safe.
     /// </summary>
-    private string? ValidateDataDirectory()
+    private ErrorMessage? ValidateDataDirectory()
     {
         if (context.RewindMarker.Exists)
         {

@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using System.Collections.Immutable;
 using System.Globalization;
 using HaAgent.Model.Server;
@@ -161,7 +162,7 @@ internal sealed class ServerCommands(ServerStorage context)
             : StepResult.Failed(string.Join("; ", problems), context.Now - startedAt);
     }
 
-    private Task<string?> ChangeSlotsAsync(SqlSession session, ImmutableArray<SlotChange> changes)
+    private Task<ErrorMessage?> ChangeSlotsAsync(SqlSession session, ImmutableArray<SlotChange> changes)
     {
         var slots = (context.Readings.Latest.Sql as SqlReading.Answered)?.Slots ?? [];
         foreach (var slot in slots.Where(slot => !slot.IsPhysical && changes.Contains(new SlotChange.Drop(slot.Name))))

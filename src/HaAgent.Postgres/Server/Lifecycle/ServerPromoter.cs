@@ -46,7 +46,7 @@ internal sealed class ServerPromoter(
     }
 
     /// <returns>An error message, or null if the promotion was requested.</returns>
-    private async Task<string?> RequestAsync(Timeline next, Instant deadline, CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> RequestAsync(Timeline next, Instant deadline, CancellationToken cancellationToken)
     {
         if (context.Postmaster.Process is not ServerProcess.Running server)
         {
@@ -78,7 +78,7 @@ internal sealed class ServerPromoter(
     /// also fail or hang after it has run the real <c>pg_ctl</c>, so the state of the server takes precedence over the
     /// exit code.
     /// </remarks>
-    private async Task<string?> RunPgCtlAsync(Instant deadline, CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> RunPgCtlAsync(Instant deadline, CancellationToken cancellationToken)
     {
         _mayBeRequested = true;
         conflicts.Start();
@@ -109,7 +109,7 @@ internal sealed class ServerPromoter(
     /// The file alone can trigger the promotion, because the postmaster checks for the file whenever one of its
     /// children sends it SIGUSR1. If the file was created too late, it is removed and no signal is sent.
     /// </remarks>
-    private async Task<string?> SignalAsync(ServerProcess.Running server, Instant deadline)
+    private async Task<ErrorMessage?> SignalAsync(ServerProcess.Running server, Instant deadline)
     {
         var path = Path.Combine(context.DataDirectory, "promote");
         var killCount = context.Postmaster.KillCount;

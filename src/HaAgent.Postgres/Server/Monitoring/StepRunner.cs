@@ -10,7 +10,7 @@ internal static class StepRunner
 {
     /// <summary>Runs the step and logs its outcome.</summary>
     /// <param name="body">Returns an error message, or null on success.</param>
-    public static Task<StepResult> RunAsync(ServerStorage context, string step, Func<Task<string?>> body) =>
+    public static Task<StepResult> RunAsync(ServerStorage context, string step, Func<Task<ErrorMessage?>> body) =>
         RunAsync(context, step, logOnlyFailure: false, body);
 
     /// <summary>Runs the step and logs its outcome.</summary>
@@ -20,7 +20,7 @@ internal static class StepRunner
         ServerStorage context,
         string step,
         bool logOnlyFailure,
-        Func<Task<string?>> body
+        Func<Task<ErrorMessage?>> body
     ) => RunAsync(context, step, logOnlyFailure, needsServer: false, body);
 
     /// <summary>Runs a step that sends SQL to the local server, and is expected to fail during a shutdown.</summary>
@@ -28,7 +28,7 @@ internal static class StepRunner
         ServerStorage context,
         string step,
         bool logOnlyFailure,
-        Func<Task<string?>> body
+        Func<Task<ErrorMessage?>> body
     ) => RunAsync(context, step, logOnlyFailure, needsServer: true, body);
 
     private static async Task<StepResult> RunAsync(
@@ -36,7 +36,7 @@ internal static class StepRunner
         string step,
         bool logOnlyFailure,
         bool needsServer,
-        Func<Task<string?>> body
+        Func<Task<ErrorMessage?>> body
     )
     {
         var startedAt = context.Now;
@@ -54,17 +54,17 @@ internal static class StepRunner
 
         if (needsServer && context.Postmaster.IsStopRequested)
         {
-            PgLog.StepInterrupted(context.Log, step, problem);
-            return StepResult.Failed(problem, duration) with { IsInterrupted = true };
+            PgLog.StepInterrupted(context.Log, step, problem.Text);
+            return StepResult.Failed(problem.Text, duration) with { IsInterrupted = true };
         }
 
-        PgLog.StepFailed(context.Log, step, problem);
-        return StepResult.Failed(problem, duration);
+        PgLog.StepFailed(context.Log, step, problem.Text);
+        return StepResult.Failed(problem.Text, duration);
     }
 
     /// <summary>Runs <paramref name="body"/> without logging.</summary>
     /// <returns>The error message from the body or from an expected exception, or null on success.</returns>
-    public static async Task<string?> TryAsync(Func<Task<string?>> body)
+    public static async Task<ErrorMessage?> TryAsync(Func<Task<ErrorMessage?>> body)
     {
         try
         {

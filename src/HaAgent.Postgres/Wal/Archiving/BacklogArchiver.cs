@@ -56,7 +56,7 @@ internal sealed class BacklogArchiver : IAsyncDisposable
             _backlog.Refresh();
             _backlog.RecordLeaderHistory(facts ?? new());
             Wake();
-            return Task.FromResult<string?>(null);
+            return Task.FromResult<ErrorMessage?>(null);
         });
 
     /// <summary>Runs a job that changes <c>pg_wal</c>, while no command reads from there.</summary>
@@ -121,7 +121,7 @@ internal sealed class BacklogArchiver : IAsyncDisposable
 
     private void Schedule(TimeSpan delay) => _timer.Change(delay, Timeout.InfiniteTimeSpan);
 
-    private async Task<string?> ArchiveForDemotionAsync(CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> ArchiveForDemotionAsync(CancellationToken cancellationToken)
     {
         if (await _commands.ReadParameterAsync("archive_mode", cancellationToken) == "off")
         {
@@ -156,7 +156,7 @@ internal sealed class BacklogArchiver : IAsyncDisposable
             return;
         }
 
-        string? problem = null;
+        ErrorMessage? problem = null;
         try
         {
             do
@@ -167,7 +167,7 @@ internal sealed class BacklogArchiver : IAsyncDisposable
             if (problem is not null && _context.Now >= _nextLogAt)
             {
                 _nextLogAt = _context.Now + LogInterval;
-                ArchivingLog.Failed(_context.Log, _backlog.Location, problem);
+                ArchivingLog.Failed(_context.Log, _backlog.Location, problem.Text);
             }
         }
         catch (OperationCanceledException)
@@ -185,7 +185,7 @@ internal sealed class BacklogArchiver : IAsyncDisposable
     }
 
     /// <returns>The error that ended the pass, or null if there was none.</returns>
-    private async Task<string?> ArchiveAllAsync(CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> ArchiveAllAsync(CancellationToken cancellationToken)
     {
         var names = _backlog.Refresh();
         if (DiscardIfRequested(names) || names.Count == 0 || !IsDataDirectoryUsable())
@@ -233,7 +233,7 @@ internal sealed class BacklogArchiver : IAsyncDisposable
         return true;
     }
 
-    private async Task<string?> ArchiveAsync(string name, CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> ArchiveAsync(string name, CancellationToken cancellationToken)
     {
         var command = await _commands.ReadArchiveCommandAsync(cancellationToken);
         if (command.Length == 0)
@@ -286,7 +286,7 @@ internal sealed class BacklogArchiver : IAsyncDisposable
         return null;
     }
 
-    private async Task<string?> ReturnToServerAsync(string name, CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> ReturnToServerAsync(string name, CancellationToken cancellationToken)
     {
         var isOff = await _commands.ReadParameterAsync("archive_mode", cancellationToken) == "off";
         if (isOff || _context.Readings.Latest is not { IsRunning: true, InRecovery: false })

@@ -55,7 +55,7 @@ internal sealed class TimelineGapFiller(ServerClient context, ArchiveBacklog bac
 
         if (!hasFailed)
         {
-            ArchivingLog.TimelineMayBeUnreachable(context.Log, timeline, problem);
+            ArchivingLog.TimelineMayBeUnreachable(context.Log, timeline, problem.Text);
         }
 
         var backoff = hasFailed ? _failure.Backoff * 2 : MinBackoff;
@@ -80,7 +80,7 @@ internal sealed class TimelineGapFiller(ServerClient context, ArchiveBacklog bac
     }
 
     /// <returns>An error message; null after a success, and while the server's archiver comes first.</returns>
-    private async Task<string?> CheckAsync(ObservedTimeline current, CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> CheckAsync(ObservedTimeline current, CancellationToken cancellationToken)
     {
         DequeuePlaceholders();
         if (current.IsPrimary)
@@ -118,7 +118,7 @@ internal sealed class TimelineGapFiller(ServerClient context, ArchiveBacklog bac
     }
 
     /// <returns>An error message, or null on success.</returns>
-    private async Task<string?> AddMissingFilesAsync(Timeline timeline, CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> AddMissingFilesAsync(Timeline timeline, CancellationToken cancellationToken)
     {
         var history = TimelineHistory.ReadFile(context.DataDirectory, timeline)?.Lines ?? [];
         var command = findRestoreCommand();

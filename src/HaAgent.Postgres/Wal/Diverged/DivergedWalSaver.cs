@@ -39,7 +39,7 @@ internal sealed class DivergedWalSaver : IDisposable
     {
         var startedAt = _context.Now;
         await _archiveLock.WaitAsync(cancellationToken);
-        string? problem;
+        ErrorMessage? problem;
         try
         {
             problem = await StepRunner.TryAsync(() => TrySaveAsync(facts, cancellationToken));
@@ -59,13 +59,13 @@ internal sealed class DivergedWalSaver : IDisposable
         {
             DivergedWalLog.Failed(
                 _context.Log,
-                problem,
+                problem.Text,
                 $"The repair waits, as haagent.diverged_wal.required is on. To end the wait, run \"{_context.WalSave.Command}\""
             );
             return StepResult.Failed($"the diverged WAL could not be saved: {problem}", _context.Now - startedAt);
         }
 
-        DivergedWalLog.Failed(_context.Log, problem, "A rewind or reinitialization will discard that WAL");
+        DivergedWalLog.Failed(_context.Log, problem.Text, "A rewind or reinitialization will discard that WAL");
         return StepResult.Ok(_context.Now - startedAt);
     }
 
@@ -76,7 +76,7 @@ internal sealed class DivergedWalSaver : IDisposable
 
     /// <summary>Saves the diverged WAL, if there is any.</summary>
     /// <returns>An error message, or null on success.</returns>
-    private async Task<string?> TrySaveAsync(DivergenceFacts facts, CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> TrySaveAsync(DivergenceFacts facts, CancellationToken cancellationToken)
     {
         // If the rewind marker exists, a rewind or removal of the data directory was interrupted. In that case pg_wal
         // no longer holds the local history, and the WAL was already saved before that operation began.
@@ -117,7 +117,7 @@ internal sealed class DivergedWalSaver : IDisposable
             : await SaveSegmentsAsync(archive, branch, segments, cancellationToken);
     }
 
-    private async Task<string?> SaveSegmentsAsync(
+    private async Task<ErrorMessage?> SaveSegmentsAsync(
         DivergedWalArchive archive,
         DivergedBranch branch,
         List<WalSegment> segments,
