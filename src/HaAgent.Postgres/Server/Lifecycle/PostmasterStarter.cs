@@ -2,6 +2,7 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Platform.FileSystem;
+using HaAgent.Platform.Linux;
 using HaAgent.Platform.Processes;
 using HaAgent.Postgres.Configuration.Files;
 using HaAgent.Postgres.Configuration.Reconfiguration;
@@ -42,7 +43,7 @@ internal sealed class PostmasterStarter(
         {
             var killCount = context.Postmaster.KillCount;
             var readyDeadline = context.Now + timeout;
-            var isStopped = await VerifyStoppedAsync(cancellationToken);
+            var isStopped = await VerifyStoppedAsync(readyDeadline, cancellationToken);
             if (context.Postmaster.Process is ServerProcess.SingleUser singleUser)
             {
                 return Failed($"a single-user server (pid {singleUser.Pid}) holds the data directory");
@@ -77,14 +78,9 @@ internal sealed class PostmasterStarter(
     }
 
     /// <summary>Updates the cached state of the process, and returns whether there is no server.</summary>
-    private async Task<bool> VerifyStoppedAsync(CancellationToken cancellationToken)
+    private async Task<bool> VerifyStoppedAsync(Instant deadline, CancellationToken cancellationToken)
     {
-        // The exit of initdb can be reported before that of its last backend.
-        if (context.Postmaster.Process is ServerProcess.SingleUser)
-        {
-            await TaskWait.WaitForAnyAsync(context.Clock, ProbeTimeout, cancellationToken, context.Postmaster.Exited);
-        }
-
+        context.Postmaster.Adopt(OptionalRead.Run(() => PostmasterPidFile.TryRead(context.DataDirectory)));
         var isStopped = context.VerifyStopped();
         if (isStopped || context.Postmaster.Process is ServerProcess.Running)
         {
@@ -92,6 +88,19 @@ internal sealed class PostmasterStarter(
         }
 
         await monitor.PollAsync().WaitAsync(cancellationToken);
+
+        // The last backend of initdb may still be exiting. It also stays in the cached state until its exit has been
+        // handled, which can take long on a busy host.
+        while (context.Postmaster.Process is ServerProcess.SingleUser backend && context.Now < deadline)
+        {
+            await TaskWait.WaitForAnyAsync(context.Clock, ProbeTimeout, cancellationToken, context.Postmaster.Exited);
+            cancellationToken.ThrowIfCancellationRequested();
+            if (context.Postmaster.IsServerProcess(backend.Pid))
+            {
+                return false;
+            }
+        }
+
         return context.VerifyStopped();
     }
 

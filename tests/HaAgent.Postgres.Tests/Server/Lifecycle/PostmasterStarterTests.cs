@@ -4,11 +4,37 @@ using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Platform.Processes;
 using HaAgent.Shared.Servers;
+using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests.Server.Lifecycle;
 
 public class PostmasterStarterTests
 {
+    [Fact]
+    public async Task WaitsForSingleUserBackend_ThatNoProbeHasSeen()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await a.StopAsync();
+        string[] arguments = ["--single", "-D", a.Options.DataDirectory, "postgres"];
+        using var backend = Process.Start(
+            new ProcessStartInfo(a.Server.Configuration.GetToolPath("postgres"), arguments)
+            {
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+            }
+        )!;
+        await using var input = backend.StandardInput;
+        await backend.StandardOutput.ReadLineAsync(TestServer.Cancellation);
+
+        var start = a.StartAsync(asPrimary: true);
+        await Eventually.HoldsAsync("the start has found the backend", TestServer.WaitTimeout, () =>
+            start.IsCompleted || a.Server.Latest.Process is ServerProcess.SingleUser
+        );
+        input.Close();
+
+        await start;
+    }
+
     [Fact]
     public async Task StartsNothing_WhenDeadlineHasPassed()
     {
