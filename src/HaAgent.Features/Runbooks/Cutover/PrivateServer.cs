@@ -139,7 +139,8 @@ internal sealed class PrivateServer(ServerClient context, string data)
         );
 
         // The owner of a database can set its search_path, and must not choose the functions that a superuser calls.
-        settings ??= SessionSettings.ForAgent(PostgresVersion.Unknown, isSuperuser: true);
+        var version = PostgresVersion.OfDataDirectory(data);
+        settings = settings?.WithoutEventTriggers(version) ?? SessionSettings.ForAgent(version, isSuperuser: true);
         AddToCurrentWork();
         return SqlSession.OpenAsync(
             PostgresConnections.GetPlainSource(SocketDirectory, Port, user, database, LoginTimeoutSeconds, settings),

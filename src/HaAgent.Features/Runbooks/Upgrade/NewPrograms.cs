@@ -4,6 +4,7 @@ using HaAgent.Model.Operations;
 using HaAgent.Platform.FileSystem;
 using HaAgent.Platform.Processes;
 using HaAgent.Postgres.Configuration.Versions;
+using HaAgent.Postgres.Connections.Sql;
 using HaAgent.Postgres.Server.Monitoring;
 using HaAgent.Postgres.Wal.Archiving;
 
@@ -91,6 +92,14 @@ internal sealed partial class NewPrograms(ServerClient context, int major)
     )
     {
         var work = Path.GetDirectoryName(data)!;
+
+        // The programs connect to servers of both versions. pg_upgrade chooses its own synchronous_commit.
+        var oldVersion = PostgresVersion.OfDataDirectory(context.DataDirectory);
+        var settings = SessionSettings
+            .ForScript(oldVersion)
+            .WithoutEventTriggers(oldVersion)
+            .Without("synchronous_commit")
+            .With("role", "none");
         var command = new Command(context.Configuration.GetToolPath(program, BinDirectory), arguments)
         {
             WorkingDirectory = work,
@@ -99,8 +108,7 @@ internal sealed partial class NewPrograms(ServerClient context, int major)
             {
                 [PgBackRestCommand.MarkerVariable] = context.DataDirectory,
                 ["PGPASSFILE"] = Path.Join(work, "pgpass"),
-                ["PGOPTIONS"] =
-                    "-c statement_timeout=0 -c lock_timeout=0 -c default_transaction_read_only=off -c role=none",
+                ["PGOPTIONS"] = settings.ToStartupOptions(),
             },
         };
         var result = await context.Runner.RunAsync(command, ProcessRunner.UntilStalled, cancellationToken);

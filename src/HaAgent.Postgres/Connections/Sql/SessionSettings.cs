@@ -72,8 +72,7 @@ internal sealed class SessionSettings
             return settings.With("work_mem", "64MB");
         }
 
-        settings = settings.With(SuperuserOnly);
-        return version.Has(PostgresCapability.LoginTriggers) ? settings.With("event_triggers", "off") : settings;
+        return settings.With(SuperuserOnly).WithoutEventTriggers(version);
     }
 
     /// <summary>
@@ -96,6 +95,10 @@ internal sealed class SessionSettings
     /// <param name="milliseconds">The timeout, or 0 for none.</param>
     public SessionSettings WithStatementTimeout(int milliseconds) =>
         With("statement_timeout", milliseconds.ToString(CultureInfo.InvariantCulture));
+
+    /// <summary>Disables login triggers, if the version has them. Only a superuser may do that.</summary>
+    public SessionSettings WithoutEventTriggers(PostgresVersion version) =>
+        version.Has(PostgresCapability.LoginTriggers) ? With("event_triggers", "off") : this;
 
     public SessionSettings With(string name, string value) => new(_values.SetItem(name, value));
 
