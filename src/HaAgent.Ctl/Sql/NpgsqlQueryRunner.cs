@@ -1,7 +1,9 @@
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using HaAgent.Ctl.Errors;
+using HaAgent.Platform.Logins;
 using HaAgent.Platform.Network;
+using HaAgent.Platform.Text;
 using Npgsql;
 
 namespace HaAgent.Ctl.Sql;
@@ -29,7 +31,7 @@ internal sealed class NpgsqlQueryRunner(Func<string, string?> getVariable) : IQu
         NpgsqlConnection connection;
         try
         {
-            connection = await source.OpenConnectionAsync(cancellationToken);
+            connection = (NpgsqlConnection)await source.OpenAsync(cancellationToken);
         }
         catch (Exception exception) when (IsDatabaseFailure(exception))
         {
@@ -52,6 +54,12 @@ internal sealed class NpgsqlQueryRunner(Func<string, string?> getVariable) : IQu
                 )
                 {
                     return new QueryOutcome.WrongRole();
+                }
+
+                // A database without an encoding would refuse to send text that is not UTF-8.
+                if (connection.PostgresParameters.GetValueOrDefault("server_encoding") == "SQL_ASCII")
+                {
+                    await ExecuteAsync(connection, "SET client_encoding = 'SQL_ASCII'", cancellationToken);
                 }
 
                 return await ExecuteAsync(connection, sql, cancellationToken);
@@ -86,7 +94,7 @@ internal sealed class NpgsqlQueryRunner(Func<string, string?> getVariable) : IQu
         await using var source = CreateDataSource(target, SslMode.Require);
         try
         {
-            await using var connection = await source.OpenConnectionAsync(cancellationToken);
+            await using var connection = await source.OpenAsync(cancellationToken);
             return null;
         }
         catch (Exception exception) when (IsDatabaseFailure(exception))
@@ -147,7 +155,7 @@ internal sealed class NpgsqlQueryRunner(Func<string, string?> getVariable) : IQu
         return new QueryOutcome.Rows(columns, rows);
     }
 
-    private NpgsqlDataSource CreateDataSource(SqlTarget target, SslMode sslMode)
+    private LoginSource CreateDataSource(SqlTarget target, SslMode sslMode)
     {
         var user = NullIfEmpty(target.User) ?? GetNonEmptyVariable("PGUSER") ?? Environment.UserName;
         var settings = new NpgsqlConnectionStringBuilder
@@ -160,12 +168,18 @@ internal sealed class NpgsqlQueryRunner(Func<string, string?> getVariable) : IQu
             ApplicationName = GetNonEmptyVariable("PGAPPNAME") ?? "Patroni ctl",
             Timeout = ConnectTimeoutSeconds,
             CommandTimeout = 0, // no timeout; the operator can press Ctrl-C
+            Encoding = ServerText.EncodingName,
             Pooling = false,
             Enlist = false,
             SslMode = sslMode,
             KerberosServiceName = GetNonEmptyVariable("PGKRBSRVNAME") ?? "postgres",
         };
-        var builder = new NpgsqlSlimDataSourceBuilder(settings.ConnectionString);
+        return new LoginSource(settings, connectionString => BuildDataSource(connectionString, target));
+    }
+
+    private NpgsqlDataSource BuildDataSource(string connectionString, SqlTarget target)
+    {
+        var builder = new NpgsqlSlimDataSourceBuilder(connectionString);
         builder.EnableTransportSecurity();
         builder.EnableIntegratedSecurity();
         builder.UseNegotiateOptionsCallback(options => options.RequireMutualAuthentication = true); // as in libpq

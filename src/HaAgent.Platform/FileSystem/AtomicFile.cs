@@ -1,4 +1,5 @@
 using HaAgent.Platform.Linux;
+using HaAgent.Platform.Text;
 
 namespace HaAgent.Platform.FileSystem;
 
@@ -23,7 +24,7 @@ public static class AtomicFile
     /// <exception cref="UnauthorizedAccessException">Permission to write the file was denied.</exception>
     /// <remarks>A symbolic link or FIFO at the path is replaced, not followed.</remarks>
     public static void Write(string path, string content, UnixFileMode mode = OwnerOnly) =>
-        Write(path, System.Text.Encoding.UTF8.GetBytes(content), mode, ownerTemplate: null);
+        Write(path, LosslessText.Encode(content), mode, ownerTemplate: null);
 
     /// <summary>Writes a file of the data directory, with the mode that PostgreSQL would give it.</summary>
     public static void WriteData(string path, string content, string dataDirectory) =>
@@ -95,7 +96,7 @@ public static class AtomicFile
         // The new content has no password. If the old file had one, do not keep the old file's mode, which was
         // restricted only because of that password.
         var existingFile = Array.Find([path, modeTemplate], file =>
-            File.Exists(file) && !ContainsPassword(File.ReadAllText(file))
+            File.Exists(file) && !ContainsPassword(LosslessText.ReadFile(file))
         );
         var mode = existingFile is null ? null : UnixFileSystem.Stat(existingFile)?.Mode;
         return WriteThroughLink(path, content, mode ?? GetModeForNewConfigFile(path, dataDirectory));
@@ -119,7 +120,7 @@ public static class AtomicFile
     }
 
     private static bool HasContentAndMode(string path, string content, UnixFileMode mode) =>
-        File.GetUnixFileMode(path) == mode && File.ReadAllText(path) == content;
+        File.GetUnixFileMode(path) == mode && LosslessText.ReadFile(path) == content;
 
     /// <summary>
     /// Returns the mode for a new configuration file. As on Debian, other users get no access to <c>pg_hba.conf</c> and

@@ -5,6 +5,7 @@ using HaAgent.Dcs.Records;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Text;
 using HaAgent.Shared.Agents;
 using Microsoft.Extensions.Logging;
 
@@ -39,7 +40,7 @@ public class UnreadableRecordTests
     [Fact]
     public void KeepsKeysDistinct_WhenTheirNamesAreNotUtf8()
     {
-        var names = ((byte[])[0xfe, 0xff]).Select(last => StoredText.Decode([.. "members/"u8, last]));
+        var names = ((byte[])[0xfe, 0xff]).Select(last => LosslessText.Decode([.. "members/"u8, last]));
 
         var cluster = ClusterStateParser.Parse(names.Select(name => new StoredKey(name, "{}", 1, 1, LeaseId.None)));
 

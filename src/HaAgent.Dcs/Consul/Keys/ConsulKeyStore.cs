@@ -7,6 +7,7 @@ using HaAgent.Dcs.Sessions;
 using HaAgent.Dcs.Transport;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Text;
 
 namespace HaAgent.Dcs.Consul.Keys;
 
@@ -38,7 +39,7 @@ internal sealed class ConsulKeyStore(ConsulConnection connection)
             var session = LeaseId.FromText(entry.Session);
             var key = new StoredKey(
                 name,
-                StoredText.Decode(entry.Value),
+                LosslessText.Decode(entry.Value),
                 entry.ModifyIndex,
                 entry.CreateIndex,
                 session

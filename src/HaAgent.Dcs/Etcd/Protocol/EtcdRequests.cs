@@ -5,6 +5,7 @@ using HaAgent.Dcs.Records;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Text;
 using Mvccpb;
 
 namespace HaAgent.Dcs.Etcd.Protocol;
@@ -172,8 +173,8 @@ internal static class EtcdRequests
 
     public static StoredKey ToStoredKey(KeyValue key, string prefix) =>
         new(
-            StoredText.Decode(key.Key.Span[Encoding.UTF8.GetByteCount(prefix)..]),
-            StoredText.Decode(key.Value.Span),
+            LosslessText.Decode(key.Key.Span[Encoding.UTF8.GetByteCount(prefix)..]),
+            LosslessText.Decode(key.Value.Span),
             key.ModRevision,
             key.CreateRevision,
             LeaseId.FromNumber(key.Lease)

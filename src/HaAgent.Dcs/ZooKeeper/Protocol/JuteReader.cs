@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using HaAgent.Dcs.Records;
+using HaAgent.Platform.Text;
 
 namespace HaAgent.Dcs.ZooKeeper.Protocol;
 
@@ -15,7 +15,7 @@ internal sealed class JuteReader(ReadOnlyMemory<byte> bytes)
     /// <summary>Reads a buffer. A null buffer, which has the length -1, is returned as an empty one.</summary>
     public ReadOnlyMemory<byte> ReadBuffer() => Take(ReadInt32() is not -1 and var length ? length : 0);
 
-    public string ReadString() => StoredText.Decode(ReadBuffer().Span);
+    public string ReadString() => LosslessText.Decode(ReadBuffer().Span);
 
     public ReadOnlyMemory<byte> Take(int length)
     {

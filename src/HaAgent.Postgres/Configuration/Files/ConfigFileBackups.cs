@@ -1,4 +1,5 @@
 using HaAgent.Platform.FileSystem;
+using HaAgent.Platform.Text;
 using HaAgent.Postgres.Configuration.Parameters;
 using HaAgent.Postgres.Configuration.Settings;
 
@@ -33,14 +34,14 @@ internal sealed class ConfigFileBackups(PostgresOptions options)
     {
         var backup = GetBackupPath("pg_hba.conf");
         return File.Exists(backup)
-            && File.ReadAllText(backup) is var content
+            && LosslessText.ReadFile(backup) is var content
             && PostgresConfFile.IsGenerated(content)
             && WriteIfDifferent(Path.Combine(options.ConfigDirectory, "pg_hba.conf"), content);
     }
 
     /// <summary>Returns the content of a file's backup, or null if there is no backup.</summary>
     public string? ReadBackup(string name) =>
-        File.Exists(GetBackupPath(name)) ? File.ReadAllText(GetBackupPath(name)) : null;
+        File.Exists(GetBackupPath(name)) ? LosslessText.ReadFile(GetBackupPath(name)) : null;
 
     /// <summary>
     /// Creates the files that are missing from the configuration directory. Their content comes from the <c>.backup</c>
@@ -54,7 +55,7 @@ internal sealed class ConfigFileBackups(PostgresOptions options)
         var confPath = Path.Combine(options.ConfigDirectory, configuration.ConfigBaseName + ".conf");
         // If the operator wrote postgresql.conf, the agent will later rename that file to postgresql.base.conf. In that
         // case, do not restore postgresql.base.conf.
-        var hasOperatorFile = File.Exists(confPath) && !PostgresConfFile.IsGenerated(File.ReadAllText(confPath));
+        var hasOperatorFile = File.Exists(confPath) && !PostgresConfFile.IsGenerated(LosslessText.ReadFile(confPath));
         var written = new List<string>();
         foreach (var name in GetFileNames(configuration))
         {
@@ -119,7 +120,7 @@ internal sealed class ConfigFileBackups(PostgresOptions options)
         GetFileNames(configuration)
             .Select(name => Path.Combine(options.ConfigDirectory, name))
             .Where(File.Exists)
-            .ToDictionary(path => path, File.ReadAllText);
+            .ToDictionary(path => path, LosslessText.ReadFile);
 
     /// <summary>
     /// Returns the files of <see cref="ReadCurrentFiles"/>, plus <c>postgresql.auto.conf</c> and the included files
@@ -136,7 +137,7 @@ internal sealed class ConfigFileBackups(PostgresOptions options)
         {
             if (IsInDataDirectory(setting.File))
             {
-                contents.TryAdd(setting.File, File.ReadAllText(setting.File));
+                contents.TryAdd(setting.File, LosslessText.ReadFile(setting.File));
             }
         }
 
@@ -160,7 +161,7 @@ internal sealed class ConfigFileBackups(PostgresOptions options)
         }
 
         var localAutoConf = contents.GetValueOrDefault(AutoConfPath) ?? "";
-        if (File.Exists(AutoConfPath) && File.ReadAllText(AutoConfPath) != localAutoConf)
+        if (File.Exists(AutoConfPath) && LosslessText.ReadFile(AutoConfPath) != localAutoConf)
         {
             CopiedSettings.CommentOut(
                 ConfReader.Read(AutoConfPath).Where(CopiedSettings.IsPathOrAddress),
@@ -168,7 +169,7 @@ internal sealed class ConfigFileBackups(PostgresOptions options)
             );
             WriteIfDifferent(
                 AutoConfPath,
-                File.ReadAllText(AutoConfPath)
+                LosslessText.ReadFile(AutoConfPath)
                     + string.Concat(
                         ConfReader
                             .Parse(AutoConfPath, localAutoConf)
@@ -208,7 +209,7 @@ internal sealed class ConfigFileBackups(PostgresOptions options)
         var path = Path.Combine(options.DataDirectory, name);
         if (File.Exists(path))
         {
-            return File.ReadAllText(path);
+            return LosslessText.ReadFile(path);
         }
 
         return name == "pg_ident.conf" ? "" : null;

@@ -1,5 +1,6 @@
 using HaAgent.Model.Formats;
 using HaAgent.Platform.FileSystem;
+using HaAgent.Platform.Text;
 using HaAgent.Postgres.Configuration.Parameters;
 using HaAgent.Postgres.Configuration.Settings;
 
@@ -111,7 +112,7 @@ internal static class CopiedSettings
     {
         foreach (var file in settings.GroupBy(setting => setting.File))
         {
-            var lines = File.ReadAllText(file.Key).Split('\n');
+            var lines = LosslessText.ReadFile(file.Key).Split('\n');
             foreach (var setting in file)
             {
                 lines[setting.Line - 1] = CommentPrefix + lines[setting.Line - 1].TrimStart();

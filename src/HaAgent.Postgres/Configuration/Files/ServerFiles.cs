@@ -1,5 +1,6 @@
 using HaAgent.Model.Values;
 using HaAgent.Platform.FileSystem;
+using HaAgent.Platform.Text;
 using HaAgent.Postgres.Configuration.Parameters;
 using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Postgres.Configuration.Versions;
@@ -113,7 +114,7 @@ internal sealed class ServerFiles(
         }
 
         var path = Path.Combine(options.ConfigDirectory, "pg_hba.conf");
-        var existingContent = File.Exists(path) ? File.ReadAllText(path) : "";
+        var existingContent = File.Exists(path) ? LosslessText.ReadFile(path) : "";
         WriteIfDifferent(path, existingContent + string.Concat(options.BootstrapHba.Select(line => line + "\n")));
     }
 
@@ -274,7 +275,7 @@ internal sealed class ServerFiles(
         if (!File.Exists(path))
         {
             var conf = configuration.ConfPath;
-            if (File.Exists(conf) && !PostgresConfFile.IsGenerated(File.ReadAllText(conf)))
+            if (File.Exists(conf) && !PostgresConfFile.IsGenerated(LosslessText.ReadFile(conf)))
             {
                 File.Move(conf, path);
                 UnixFileSystem.FsyncDirectory(options.ConfigDirectory);
@@ -344,7 +345,7 @@ internal sealed class ServerFiles(
     {
         var path = PostgresConfFile.GetAutoConfPath(options.DataDirectory);
         return File.Exists(path)
-            && PostgresConfFile.RemoveSettings(File.ReadAllText(path), IsOverride) is { } cleaned
+            && PostgresConfFile.RemoveSettings(LosslessText.ReadFile(path), IsOverride) is { } cleaned
             && WriteIfDifferent(path, cleaned);
 
         bool IsOverride(string name) =>

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using HaAgent.Platform.FileSystem;
 using HaAgent.Platform.Linux;
+using HaAgent.Platform.Text;
 using HaAgent.Postgres.Connections.Libpq;
 
 namespace HaAgent.Postgres.Configuration.Files;
@@ -26,6 +27,6 @@ internal sealed class WrittenFiles(string passFile)
 
         return path == passFile
             ? OptionalRead.Run(() => PassFile.Provides(path, content))
-            : UnixFileSystem.IsRegularFile(path) && OptionalRead.Text(path) == content;
+            : UnixFileSystem.IsRegularFile(path) && OptionalRead.Run(() => LosslessText.ReadFile(path)) == content;
     }
 }

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using HaAgent.Platform.FileSystem;
 using HaAgent.Platform.Linux;
+using HaAgent.Platform.Text;
 using HaAgent.Postgres.Configuration.Settings;
 
 namespace HaAgent.Postgres.Connections.Libpq;
@@ -56,7 +57,10 @@ internal static partial class PassFile
     /// <summary>Returns the lines with their line ends; none unless the file is private to this user.</summary>
     private static IEnumerable<string> ReadLines(string path) =>
         OwnedFile.IsOwnedRegularFile(path) && File.GetUnixFileMode(path) == OwnerOnly
-            ? File.ReadAllLines(path).Select(line => line + "\n")
+            ? LosslessText
+                .ReadFile(path)
+                .Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries)
+                .Select(line => line + "\n")
             : [];
 
     private static bool IsForOtherLogin(string line, string content) =>

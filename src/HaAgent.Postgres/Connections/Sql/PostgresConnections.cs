@@ -1,5 +1,7 @@
 using System.Net.Security;
+using HaAgent.Platform.Logins;
 using HaAgent.Platform.Network;
+using HaAgent.Platform.Text;
 using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Postgres.Configuration.Versions;
 using HaAgent.Postgres.Connections.Libpq;
@@ -42,6 +44,23 @@ internal sealed class PostgresConnections(
     private const string ProbeLockTimeoutOption = " -c lock_timeout=100";
     public const int RemoteStatementTimeoutMs = 10_000;
 
+    /// <summary>
+    /// The client encoding for shared catalogs, parameters and file names. They need not have the encoding of the
+    /// session's database, so a conversion could garble them or fail.
+    /// </summary>
+    public const string Unconverted = "SQL_ASCII";
+
+    /// <summary>The client encoding for the objects of one database.</summary>
+    private const string Converted = "UTF8";
+
+    private bool _hasLoginFailed;
+
+    /// <summary>Records that a new login to the local server has failed, so that the write probe tries one.</summary>
+    public void ReportFailedLogin() => Volatile.Write(ref _hasLoginFailed, true);
+
+    /// <summary>Returns whether a failed login has been reported since the last call.</summary>
+    public bool TakeFailedLogin() => Interlocked.Exchange(ref _hasLoginFailed, false);
+
     /// <summary>Creates a data source for an ordinary connection to the local server as the superuser.</summary>
     /// <param name="pidFile">
     /// The PID file, or null if there is none. Its port and socket directory are preferred, because the configuration
@@ -49,21 +68,22 @@ internal sealed class PostgresConnections(
     /// </param>
     /// <param name="statementTimeoutMs">The statement timeout, or 0 for none.</param>
     /// <param name="database">The database, or null for the configured one.</param>
-    public NpgsqlDataSource CreateLocalSource(
+    public LoginSource CreateLocalSource(
         PostmasterPidFile? pidFile,
         string applicationName,
         int statementTimeoutMs,
         string? database = null
-    ) =>
-        Build(
-            CreateLocalBuilder(pidFile, applicationName, statementTimeoutMs, database),
-            configuration().Local.Superuser
-        );
+    )
+    {
+        var builder = CreateLocalBuilder(pidFile, applicationName, statementTimeoutMs, database);
+        builder.ClientEncoding = database is null ? Unconverted : Converted;
+        return Build(builder, configuration().Local.Superuser);
+    }
 
     /// <summary>
     /// Like <see cref="CreateLocalSource"/>, but a login may take long, and a wait for a lock fails almost at once.
     /// </summary>
-    public NpgsqlDataSource CreateProbeSource(
+    public LoginSource CreateProbeSource(
         PostmasterPidFile? pidFile,
         string applicationName,
         int statementTimeoutMs,
@@ -79,7 +99,7 @@ internal sealed class PostgresConnections(
     /// <summary>
     /// Like <see cref="CreateLocalSource"/>, but overrides no setting that could make the login of an application fail.
     /// </summary>
-    public NpgsqlDataSource CreateLoginCheckSource(PostmasterPidFile? pidFile)
+    public LoginSource CreateLoginCheckSource(PostmasterPidFile? pidFile)
     {
         var builder = CreateLocalBuilder(pidFile, ApplicationName, statementTimeoutMs: 0, database: null);
 
@@ -171,6 +191,7 @@ internal sealed class PostgresConnections(
         {
             var builder = CreateBuilder(host, port, user, database);
             builder.Timeout = timeoutSeconds;
+            builder.ClientEncoding = Converted;
             builder.Options = settings?.ToStartupOptions();
             return Build(builder, user);
         });
@@ -247,7 +268,9 @@ internal sealed class PostgresConnections(
         int statementTimeoutMs
     )
     {
-        return CreateSource(GetSettings(version, mayBeSuperuser).ToStartupOptions()) with
+        // Only a superuser can disable a login trigger, which may rely on the default search_path. Each transaction
+        // sets a safe path, and so does pg_rewind.
+        return CreateSource(GetSettings(version, mayBeSuperuser).Without("search_path").ToStartupOptions()) with
         {
             GetFallback = e => MayBeCausedByStartupOptions(e) ? CreateSource("") : null,
         };
@@ -352,12 +375,18 @@ internal sealed class PostgresConnections(
         return Directory.Exists("/var/run/postgresql") ? "/var/run/postgresql" : "/tmp";
     }
 
-    private static NpgsqlDataSource Build(NpgsqlConnectionStringBuilder settings, UserCredentials user)
+    private static LoginSource Build(NpgsqlConnectionStringBuilder settings, UserCredentials user)
     {
         // Npgsql counts the lookup against the connection timeout.
         var host = settings.Host!;
         settings.Host = HostResolver.Shared.BypassFaultyDns(host);
-        var builder = new NpgsqlSlimDataSourceBuilder(settings.ConnectionString);
+        return new LoginSource(settings, connectionString => BuildDataSource(connectionString, host, user));
+    }
+
+    private static NpgsqlDataSource BuildDataSource(string connectionString, string host, UserCredentials user)
+    {
+        var builder = new NpgsqlSlimDataSourceBuilder(connectionString);
+        var settings = builder.ConnectionStringBuilder;
         builder.EnableTransportSecurity();
         builder.EnableIntegratedSecurity();
 
@@ -404,7 +433,8 @@ internal sealed class PostgresConnections(
             Username = user.Username ?? Environment.UserName,
             Password = user.Password,
             Database = database,
-            ClientEncoding = "UTF8",
+            ClientEncoding = Unconverted,
+            Encoding = ServerText.EncodingName,
             Pooling = false,
             Multiplexing = false,
             Enlist = false,

@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Logins;
 using HaAgent.Platform.Processes;
 using HaAgent.Postgres.Server.Control;
 using Npgsql;
@@ -191,10 +192,9 @@ internal sealed class PostgresProbe(
         }
     }
 
-    private sealed class Session(object process, NpgsqlDataSource source)
+    private sealed class Session(object process, LoginSource source)
     {
-        public Task<NpgsqlConnection> Login { get; } =
-            SqlSession.LogInAsync(source.CreateConnection(), CancellationToken.None);
+        public Task<NpgsqlConnection> Login { get; } = SqlSession.LogInAsync(source, CancellationToken.None);
 
         public object Process { get; } = process;
 

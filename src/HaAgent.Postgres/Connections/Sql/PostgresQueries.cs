@@ -409,7 +409,7 @@ internal static class PostgresQueries
                      ELSE pg_read_binary_file(path, 0, 1, true) IS NOT NULL END
         """;
 
-    /// <summary>Makes the server send file names without conversion.</summary>
+    /// <summary>Makes the server send text without conversion.</summary>
     public const string DisableEncodingConversion = "SET client_encoding = 'SQL_ASCII'";
 
     /// <summary>A replication command. Its second column is the timeline that the server writes or replays.</summary>

@@ -1,10 +1,11 @@
+using HaAgent.Platform.Logins;
 using Npgsql;
 
 namespace HaAgent.Postgres.Connections.Sql;
 
 /// <summary>Describes how a <see cref="SqlSession"/> connects to a server.</summary>
 /// <param name="Create">Creates the data source, which the session disposes.</param>
-internal sealed record SessionSource(Func<NpgsqlDataSource> Create)
+internal sealed record SessionSource(Func<LoginSource> Create)
 {
     /// <summary>
     /// The startup options that the data source sends, which a tool can use for the same server and user. Empty if it

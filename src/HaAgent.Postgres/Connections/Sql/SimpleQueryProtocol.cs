@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
+using HaAgent.Platform.Text;
 using Npgsql;
 
 namespace HaAgent.Postgres.Connections.Sql;
@@ -18,6 +19,9 @@ internal static class SimpleQueryProtocol
 {
     /// <summary>A message begins with a type byte and a length, which includes its own four bytes.</summary>
     private const int HeaderSize = 5;
+
+    /// <summary>This column of TIMELINE_HISTORY has the bytes of a file, whichever type the server declares.</summary>
+    private const string HistoryColumn = "content";
 
     private const int BoolOid = 16;
     private const int ByteaOid = 17;
@@ -55,7 +59,7 @@ internal static class SimpleQueryProtocol
                     types = ParseRowDescription(body, names);
                     break;
                 case 'D':
-                    rows.Add(ParseDataRow(body, types));
+                    rows.Add(ParseDataRow(body, names, types));
                     break;
                 case 'E':
                     error = ParseError(body);
@@ -88,7 +92,7 @@ internal static class SimpleQueryProtocol
         for (var column = 0; column < types.Length; column++)
         {
             var nameLength = body.IndexOf((byte)0);
-            names.Add(Encoding.UTF8.GetString(body[..nameLength]));
+            names.Add(ServerText.Encoding.GetString(body[..nameLength]));
             body = body[(nameLength + 1)..];
             types[column] = BinaryPrimitives.ReadInt32BigEndian(body[6..]);
             body = body[18..];
@@ -97,7 +101,7 @@ internal static class SimpleQueryProtocol
         return types;
     }
 
-    private static object?[] ParseDataRow(ReadOnlySpan<byte> body, int[] types)
+    private static object?[] ParseDataRow(ReadOnlySpan<byte> body, List<string> names, int[] types)
     {
         var row = new object?[types.Length];
         body = body[sizeof(short)..];
@@ -107,7 +111,10 @@ internal static class SimpleQueryProtocol
             body = body[sizeof(int)..];
             if (length >= 0)
             {
-                row[column] = ParseValue(Encoding.UTF8.GetString(body[..length]), types[column]);
+                row[column] =
+                    names[column] == HistoryColumn
+                        ? body[..length].ToArray()
+                        : ParseValue(ServerText.Encoding.GetString(body[..length]), types[column]);
                 body = body[length..];
             }
         }
@@ -128,7 +135,7 @@ internal static class SimpleQueryProtocol
 
     private static PostgresException ParseError(byte[] body)
     {
-        var fields = Encoding.UTF8.GetString(body).Split('\0', StringSplitOptions.RemoveEmptyEntries);
+        var fields = ServerText.Encoding.GetString(body).Split('\0', StringSplitOptions.RemoveEmptyEntries);
 
         // PgBouncer sends only the localized severity, which it never translates.
         var severity = GetField('V') is { Length: > 0 } invariant ? invariant : GetField('S');

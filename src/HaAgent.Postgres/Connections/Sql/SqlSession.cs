@@ -1,6 +1,7 @@
 using System.Data;
 using System.Diagnostics.CodeAnalysis;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Logins;
 using HaAgent.Platform.Processes;
 using Npgsql;
 
@@ -16,15 +17,14 @@ internal sealed class SqlSession : IAsyncDisposable
     private TimeoutScope _deadline;
     private CancellationToken _callerToken;
     private SessionSource _source;
-    private NpgsqlDataSource _dataSource;
-    private NpgsqlConnection _connection;
+    private LoginSource _dataSource;
+    private NpgsqlConnection _connection = null!; // Set by the login, before OpenAsync returns the session.
     private Task? _abandonedCall;
 
     private SqlSession(SessionSource source, TimeProvider clock, TimeSpan timeout, CancellationToken cancellationToken)
     {
         _source = source;
         _dataSource = source.Create();
-        _connection = _dataSource.CreateConnection();
         SetDeadline(clock, timeout, cancellationToken);
     }
 
@@ -87,16 +87,12 @@ internal sealed class SqlSession : IAsyncDisposable
     /// <exception cref="NpgsqlException">
     /// The login failed. Npgsql itself passes on the exceptions of key files and of the Kerberos library.
     /// </exception>
-    public static async Task<NpgsqlConnection> LogInAsync(
-        NpgsqlConnection connection,
-        CancellationToken cancellationToken
-    )
+    public static async Task<NpgsqlConnection> LogInAsync(LoginSource source, CancellationToken cancellationToken)
     {
         try
         {
             // The Kerberos library blocks its thread while it waits for the KDC.
-            await Task.Run(() => connection.OpenAsync(cancellationToken), cancellationToken);
-            return connection;
+            return (NpgsqlConnection)await Task.Run(() => source.OpenAsync(cancellationToken), cancellationToken);
         }
         catch (Exception e) when (e is not (NpgsqlException or OperationCanceledException or TimeoutException))
         {
@@ -144,7 +140,7 @@ internal sealed class SqlSession : IAsyncDisposable
         await RunWithDeadlineAsync(async token =>
         {
             await _connection.CloseAsync();
-            return await LogInAsync(_connection, token);
+            return await ConnectAsync(token);
         });
     }
 
@@ -169,7 +165,7 @@ internal sealed class SqlSession : IAsyncDisposable
 
     private async Task CloseAsync()
     {
-        await _connection.DisposeAsync();
+        await (_connection?.DisposeAsync() ?? ValueTask.CompletedTask);
         await _dataSource.DisposeAsync();
     }
 
@@ -177,7 +173,18 @@ internal sealed class SqlSession : IAsyncDisposable
     {
         try
         {
-            await LogInAsync(_connection, cancellationToken);
+            _connection = await LogInAsync(_dataSource, cancellationToken);
+
+            // A database without an encoding cannot convert its text, and would refuse to send any that is not UTF-8.
+            if (
+                ReportedParameters.GetValueOrDefault("server_encoding") == PostgresConnections.Unconverted
+                && ReportedParameters.GetValueOrDefault("client_encoding") == "UTF8"
+            )
+            {
+                await using var command = CreateCommand(PostgresQueries.DisableEncodingConversion, []);
+                await command.ExecuteNonQueryAsync(cancellationToken);
+            }
+
             return true;
         }
         catch (PostgresException e) when (_source.GetFallback(e) is { } fallback)
@@ -185,7 +192,6 @@ internal sealed class SqlSession : IAsyncDisposable
             await CloseAsync();
             _source = fallback;
             _dataSource = fallback.Create();
-            _connection = _dataSource.CreateConnection();
             return await ConnectAsync(cancellationToken);
         }
     }

@@ -104,7 +104,6 @@ internal sealed class RewindRelay(Func<CancellationToken, Task<SqlSession>> conn
         try
         {
             await using var session = await connect(_stop.Token);
-            await session.ExecuteAsync(PostgresQueries.DisableEncodingConversion);
             await ForwardAsync(tool, session);
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException)

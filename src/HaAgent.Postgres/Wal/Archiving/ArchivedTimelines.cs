@@ -3,6 +3,7 @@ using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Platform.FileSystem;
+using HaAgent.Platform.Text;
 using HaAgent.Postgres.Configuration.Parameters;
 using HaAgent.Postgres.Server.Control;
 using HaAgent.Postgres.Server.Monitoring;
@@ -63,7 +64,7 @@ internal sealed class ArchivedTimelines(ServerStorage context)
             var timeline = new Timeline(id);
             var isPresent = TimelineHistory.ReadFile(context.DataDirectory, timeline) is { Lines.IsEmpty: false };
             var content = isPresent
-                ? await File.ReadAllTextAsync(GetPath(timeline), cancellationToken)
+                ? LosslessText.Decode(await File.ReadAllBytesAsync(GetPath(timeline), cancellationToken))
                 : await FetchAsync(timeline, deadline, cancellationToken);
 
             // If the server has stopped in the meantime, a rewind may be changing the directory.

@@ -1,6 +1,7 @@
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Text;
 using HaAgent.Postgres.Server.Monitoring;
 using HaAgent.Postgres.Wal.Files;
 
@@ -162,7 +163,8 @@ internal sealed class TimelineGapFiller(ServerClient context, ArchiveBacklog bac
         {
             var earlier = new Timeline(id);
             var path = Path.Combine(backlog.Kept.WalDirectory, TimelineHistory.GetFileName(earlier));
-            var local = File.Exists(path) && !TimelinePlaceholders.IsPlaceholder(path) ? File.ReadAllText(path) : null;
+            var local =
+                File.Exists(path) && !TimelinePlaceholders.IsPlaceholder(path) ? LosslessText.ReadFile(path) : null;
             if (history.All(line => line.ParentTimeline != earlier))
             {
                 var lines = local is null ? history : TimelineHistory.Parse(local);

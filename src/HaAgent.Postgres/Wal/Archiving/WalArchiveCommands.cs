@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using HaAgent.Model.Values;
 using HaAgent.Platform.FileSystem;
 using HaAgent.Platform.Processes;
+using HaAgent.Platform.Text;
 using HaAgent.Postgres.Configuration.Versions;
 using HaAgent.Postgres.Server.Monitoring;
 using HaAgent.Postgres.Wal.Files;
@@ -84,7 +85,10 @@ internal sealed partial class WalArchiveCommands(ServerClient context)
         {
             var result = await RunAsync(template, name, target, timeout, cancellationToken);
             var isDelivered = result.Succeeded && File.Exists(path);
-            return (result, isDelivered ? await File.ReadAllTextAsync(path, cancellationToken) : null);
+            return (
+                result,
+                isDelivered ? LosslessText.Decode(await File.ReadAllBytesAsync(path, cancellationToken)) : null
+            );
         }
         finally
         {

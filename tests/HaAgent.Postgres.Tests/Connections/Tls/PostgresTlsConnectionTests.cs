@@ -281,7 +281,7 @@ public sealed class PostgresTlsConnectionTests
         );
         try
         {
-            await using var connection = await source.OpenConnectionAsync(TestServer.Cancellation);
+            await using var connection = await SqlSession.LogInAsync(source, TestServer.Cancellation);
             return null;
         }
         catch (NpgsqlException e)

@@ -1,0 +1,87 @@
+using System.Data.Common;
+using System.Text.RegularExpressions;
+using HaAgent.Platform.Linux;
+
+namespace HaAgent.Platform.Logins;
+
+/// <summary>Opens Npgsql connections with the form of the password that libpq would use.</summary>
+/// <param name="settings">Npgsql's connection settings.</param>
+/// <param name="createSource">Creates a data source for a connection string.</param>
+/// <remarks>
+/// SCRAM needs the result of <see cref="SaslPrep"/>, and the other methods need the password itself. Npgsql does not
+/// reveal the method, so if the two forms differ, a first attempt declines the other methods. No wrong password is
+/// sent, because that could lock an account. Calls must not overlap.
+/// </remarks>
+public sealed partial class LoginSource(DbConnectionStringBuilder settings, Func<string, DbDataSource> createSource)
+    : IAsyncDisposable
+{
+    private readonly DbDataSource _source = createSource(settings.ConnectionString);
+    private DbDataSource? _scramSource;
+
+    /// <summary>Returns an open connection, and passes on Npgsql's exceptions. May block.</summary>
+    public async Task<DbConnection> OpenAsync(CancellationToken cancellationToken)
+    {
+        _scramSource ??= CreateScramSource();
+        try
+        {
+            return await (_scramSource ?? _source).OpenConnectionAsync(cancellationToken);
+        }
+        catch (DbException e) when (_scramSource is not null && MayNeedOtherMethod(e))
+        {
+            return await _source.OpenConnectionAsync(cancellationToken);
+        }
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        await _source.DisposeAsync();
+        await (_scramSource?.DisposeAsync() ?? ValueTask.CompletedTask);
+    }
+
+    /// <remarks>
+    /// Under <c>sslmode=prefer</c>, Npgsql repeats a failed login without TLS, and reports only the second error. The
+    /// SQLSTATEs are those with which PostgreSQL and PgBouncer demand TLS.
+    /// </remarks>
+    private static bool MayNeedOtherMethod(DbException e) =>
+        e.SqlState is "28000" or "08P01"
+        || e.Message.Contains("authentication method is not allowed", StringComparison.Ordinal);
+
+    private DbDataSource? CreateScramSource()
+    {
+        var password = GetSetting("Password") ?? Environment.GetEnvironmentVariable("PGPASSWORD") ?? ReadPasswordFile();
+        var prepared = SaslPrep.Apply(password);
+        if (prepared == password)
+        {
+            return null;
+        }
+
+        var scram = new DbConnectionStringBuilder { ConnectionString = settings.ConnectionString };
+        scram["Password"] = prepared;
+        scram["Require Auth"] = Environment.GetEnvironmentVariable("PGREQUIREAUTH") ?? "!Password,!MD5";
+        return createSource(scram.ConnectionString);
+    }
+
+    private string? GetSetting(string name) => $"{settings[name]}" is { Length: > 0 } value ? value : null;
+
+    /// <summary>Returns an empty string if no line matches. See "The Password File" in the PostgreSQL manual.</summary>
+    private string ReadPasswordFile()
+    {
+        var path = Environment.GetEnvironmentVariable("PGPASSFILE")
+            ?? Path.Join(Environment.GetEnvironmentVariable("HOME"), ".pgpass");
+        string?[] login = [GetSetting("Host"), GetSetting("Port"), GetSetting("Database"), GetSetting("Username")];
+        var text = File.Exists(path) ? OptionalRead.Text(path) : null;
+        var passwords =
+            from line in PasswordLine().Matches(text ?? "")
+            let fields = line.Groups["field"].Captures.Select(field => Escape().Replace(field.Value, "$1")).ToList()
+            where fields.Zip(login).All(pair => pair.First == "*" || pair.First == pair.Second)
+            select fields[^1];
+        return passwords.FirstOrDefault("");
+    }
+
+    [GeneratedRegex(@"^((?<field>(\\.|[^\\:\n])*):){4}(?<field>(\\.|[^\\:\r\n])*)", RegexOptions.Multiline)]
+    private static partial Regex PasswordLine();
+
+    [GeneratedRegex(@"\\(.)")]
+    private static partial Regex Escape();
+}
