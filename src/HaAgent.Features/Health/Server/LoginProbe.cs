@@ -40,6 +40,8 @@ public sealed class LoginProbe
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException)
         {
+            _context.Connections.ReportFailedLogin();
+
             // SQLSTATE classes 28 and 3D concern the agent's own role and database, so applications may be unaffected.
             var finding = e is PostgresException { SqlState: ['2', '8', ..] or ['3', 'D', ..] }
                 ? FindingCatalog.ServerLogin.Warning(

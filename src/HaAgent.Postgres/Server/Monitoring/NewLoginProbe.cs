@@ -11,7 +11,8 @@ namespace HaAgent.Postgres.Server.Monitoring;
 /// <summary>Detects that one postmaster fails every new login with an internal error.</summary>
 /// <remarks>
 /// Open sessions do not notice this fault, and audit logs record each login. The probe therefore logs in only if the
-/// server has lost its shared memory files, or if its processes keep exiting. Calls must not overlap.
+/// server has lost its shared memory files, if another login of the agent has failed, or if its processes keep exiting.
+/// Calls must not overlap.
 /// </remarks>
 internal sealed class NewLoginProbe(ServerClient context, int postmasterPid)
 {
@@ -33,8 +34,8 @@ internal sealed class NewLoginProbe(ServerClient context, int postmasterPid)
     /// <summary>Runs one round. A login that is pending at the deadline is continued in the next round.</summary>
     public async Task<bool> AreLoginsFailingAsync(PostmasterPidFile? pidFile, Instant deadline)
     {
-        var isSuspected =
-            _hasFailed || HasLostSharedMemory() || (DoProcessesKeepExiting() && context.Now >= _nextLoginAt);
+        var hasEvidence = context.Connections.TakeFailedLogin() || _hasFailed || HasLostSharedMemory();
+        var isSuspected = hasEvidence || (DoProcessesKeepExiting() && context.Now >= _nextLoginAt);
         if (_attempt is null && !isSuspected)
         {
             return false;
@@ -55,13 +56,13 @@ internal sealed class NewLoginProbe(ServerClient context, int postmasterPid)
     /// <summary>systemd-logind removes these files at their owner's logout; see RemoveIPC in logind.conf(5).</summary>
     private bool HasLostSharedMemory()
     {
-        // The line of a file that was already missing ends with "(deleted)", so each loss causes only one attempt.
+        // The line of a file that was already missing ends with "(deleted)", and so names no existing file.
         _sharedMemoryFiles ??=
         [
             .. from mapping in ProcFs.ReadList(postmasterPid, "maps", '\n')
-            let path = mapping.Split(' ')[^1]
-            where path.StartsWith(SharedMemoryPrefix, StringComparison.Ordinal)
-            select $"/proc/{postmasterPid}/root{path}",
+            let start = mapping.IndexOf(SharedMemoryPrefix, StringComparison.Ordinal)
+            where start >= 0
+            select $"/proc/{postmasterPid}/root{mapping[start..]}",
         ];
         return !_sharedMemoryFiles.TrueForAll(File.Exists);
     }

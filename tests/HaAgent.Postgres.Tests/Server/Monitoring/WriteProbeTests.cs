@@ -4,6 +4,7 @@ using HaAgent.Model.Server;
 using HaAgent.Postgres.Server.Processes;
 using HaAgent.Shared.Servers;
 using HaAgent.Testing;
+using HaAgent.Testing.Postgres;
 using HaAgent.Testing.Processes;
 using Npgsql;
 
@@ -207,6 +208,21 @@ public class WriteProbeTests
         await a.QueryAsync("ALTER ROLE CURRENT_USER NOLOGIN");
 
         Assert.Equal(default, await a.Server.ProbeWritesAsync(TestServer.DeadlineIn(30)));
+    }
+
+    [Fact]
+    public async Task ReportsFailingLogins_WhenSharedMemoryWasRemovedBeforeTheFirstRound()
+    {
+        Assert.SkipWhen(PostgresInstallation.Major < 15, "A login needs dynamic shared memory since PostgreSQL 15");
+        await using var a = await TestServer.StartPrimaryAsync();
+        var backendMappings = await a.QueryAsync("SELECT pg_read_file('/proc/self/maps')");
+        var files = (backendMappings + File.ReadAllText($"/proc/{a.Pid}/maps"))
+            .Split(' ', '\n')
+            .Where(field => field.StartsWith("/dev/shm/PostgreSQL.", StringComparison.Ordinal));
+
+        files.ToList().ForEach(File.Delete);
+
+        Assert.Equal(WriteFault.LoginsFail, (await a.Server.ProbeWritesAsync(TestServer.DeadlineIn(30))).Server);
     }
 
     [Fact]
