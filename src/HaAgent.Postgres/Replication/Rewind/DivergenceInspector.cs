@@ -1,4 +1,4 @@
-using System.Text;
+using System.Globalization;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.Connections.Libpq;
@@ -30,7 +30,7 @@ internal sealed class DivergenceInspector(ServerContext context)
             // Query the leader even if the local position is unknown. The leader's facts are enough to decide whether
             // the local data may be replaced.
             var facts = await ReadLocalPositionAsync(cancellationToken);
-            return await AddLeaderFactsAsync(facts, leader, address, cancellationToken);
+            return await QueryLeaderAsync(facts, leader, address, cancellationToken);
         }
         catch (Exception e)
             when (e is NpgsqlException or IOException or UnauthorizedAccessException or TimeoutException)
@@ -111,21 +111,55 @@ internal sealed class DivergenceInspector(ServerContext context)
             is { Sql: SqlReading.Rejecting }
                 or { Directory: DataDirectory.Initialized { HasBackupLabel: true } };
 
-    private async Task<DivergenceFacts> AddLeaderFactsAsync(
+    /// <summary>Prefers SQL, which can also read the leader's WAL, but needs only the replication login.</summary>
+    private async Task<DivergenceFacts> QueryLeaderAsync(
         DivergenceFacts local,
         Upstream leader,
         UpstreamAddress address,
         CancellationToken cancellationToken
     )
     {
-        await using var session = await context.ConnectAsync(address, Timeout, cancellationToken);
-        var row = (await session.QueryAsync(PostgresQueries.LeaderFacts))[0];
-        if (row[1] is not false)
+        try
+        {
+            await using var session = await context.ConnectAsync(address, Timeout, cancellationToken);
+            return await AddLeaderFactsAsync(local, leader, session);
+        }
+        catch (NpgsqlException e) when (!e.IsTransient && e.SqlState != PostgresErrorCodes.QueryCanceled)
+        {
+            var source = context.Connections.CreateReplicationSource(address);
+            await using var session = await context.ConnectAsync(source, Timeout, cancellationToken);
+            var facts = await AddLeaderFactsAsync(local, leader, session);
+
+            // Only the WAL distinguishes a copy of the leader's files from a second primary on the same timeline ID.
+            var mayBeCopy = !facts.LocalInRecovery && facts.Local.Timeline == facts.LeaderTimeline;
+            return mayBeCopy && facts.IsSameTimeline is null ? facts with { Error = SqlErrors.Describe(e) } : facts;
+        }
+    }
+
+    /// <summary>Returns the system identifier and the timeline of a primary, or null for a standby.</summary>
+    private static async Task<(string, Timeline)?> IdentifyPrimaryAsync(SqlSession session)
+    {
+        if (!session.IsWalSender)
+        {
+            var row = (await session.QueryAsync(PostgresQueries.LeaderFacts))[0];
+            return row[1] is false ? ((string)row[0]!, WalSegment.ParseTimeline((string)row[2]!)) : null;
+        }
+
+        // PostgreSQL 13 lacks in_hot_standby. There, only a writable transaction proves that recovery has ended.
+        var inRecovery = session.ReportedParameters.GetValueOrDefault("in_hot_standby")
+            ?? (await session.QueryAsync("SHOW transaction_read_only"))[0][0];
+        var identity = (await session.QueryAsync(PostgresQueries.IdentifySystem))[0];
+        var timeline = new Timeline(Convert.ToUInt32(identity[1], CultureInfo.InvariantCulture));
+        return inRecovery is "off" ? ((string)identity[0]!, timeline) : null;
+    }
+
+    private async Task<DivergenceFacts> AddLeaderFactsAsync(DivergenceFacts local, Upstream leader, SqlSession session)
+    {
+        if (await IdentifyPrimaryAsync(session) is not (string leaderIdentifier, Timeline timeline))
         {
             return local with { LeaderInRecovery = true, Error = $"{leader.Name} is still in recovery" };
         }
 
-        var leaderIdentifier = (string)row[0]!;
         if (
             context.Readings.Latest.Directory
                 is DataDirectory.Initialized { SystemIdentifier: { Length: > 0 } localIdentifier }
@@ -140,33 +174,26 @@ internal sealed class DivergenceInspector(ServerContext context)
             };
         }
 
-        var timeline = WalSegment.ParseTimeline((string)row[2]!);
         var facts = local with
         {
             LeaderSystemIdentifier = leaderIdentifier,
             LeaderTimeline = timeline,
-            LeaderOldestLsn = await QueryOldestLsnAsync(session),
+            LeaderOldestLsn = session.IsWalSender ? Lsn.Unknown : await QueryOldestLsnAsync(session),
         };
         if (timeline.Value <= 1)
         {
             return facts;
         }
 
-        if (
-            local is { LocalInRecovery: true, Local: var position }
-            && position.Timeline == timeline
-            && IsAwaitingConsistency()
-        )
+        var isReplayingLeaderTimeline = local.LocalInRecovery && local.Local.Timeline == timeline;
+        if (isReplayingLeaderTimeline && IsAwaitingConsistency() && !session.IsWalSender)
         {
             // The rewind may have been run by the operator, or by an agent that exited right after it.
-            await MinimumRecoveryPoint.MakeReachableAsync(context, session, position.Lsn);
+            await MinimumRecoveryPoint.MakeReachableAsync(context, session, local.Local.Lsn);
         }
 
-        var history = await session.QueryAsync(
-            PostgresQueries.ReadHistoryFile,
-            "pg_wal/" + TimelineHistory.GetFileName(timeline)
-        );
-        facts = facts with { LeaderHistory = TimelineHistory.Parse(Encoding.UTF8.GetString((byte[])history[0][0]!)) };
+        var history = await TimelineSwitch.FetchHistoryAsync(session, timeline);
+        facts = facts with { LeaderHistory = TimelineHistory.Parse(history) };
         return await CompareWalAsync(facts with { KnowsAbandonedTimeline = KnowsAbandonedTimeline(facts) }, session);
     }
 

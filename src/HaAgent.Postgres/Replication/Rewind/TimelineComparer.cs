@@ -87,6 +87,11 @@ internal static class TimelineComparer
             return false;
         }
 
+        if (leader.IsWalSender)
+        {
+            return null; // The WAL is read with SQL.
+        }
+
         // Compare only the first record, because a second one may not exist yet.
         var firstRecordLength =
             timelineStart.Value % PageSize == 0 ? LongPageHeaderSize + RecordHeaderSize : FirstRecordMinSize;

@@ -1,7 +1,7 @@
-using System.Text;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Platform.FileSystem;
+using HaAgent.Platform.Text;
 using HaAgent.Postgres.Connections.Sql;
 using HaAgent.Postgres.Server.Monitoring;
 using HaAgent.Postgres.Wal.Files;
@@ -59,6 +59,18 @@ internal static class TimelineSwitch
         return isPrepared;
     }
 
+    /// <summary>Returns a history file of the leader, over an SQL session or a replication connection.</summary>
+    public static async Task<string> FetchHistoryAsync(SqlSession leader, Timeline timeline)
+    {
+        var rows = leader.IsWalSender
+            ? await leader.QueryAsync($"TIMELINE_HISTORY {timeline.Value}")
+            : await leader.QueryAsync(
+                PostgresQueries.ReadHistoryFile,
+                "pg_wal/" + TimelineHistory.GetFileName(timeline)
+            );
+        return LosslessText.Decode((byte[])rows[0][^1]!);
+    }
+
     /// <summary>Fetches the same files as a WAL receiver. PostgreSQL does not look beyond a missing one.</summary>
     private static async Task FetchHistoryFilesAsync(
         ServerContext context,
@@ -73,8 +85,7 @@ internal static class TimelineSwitch
             var path = Path.Combine(GetWalDirectory(context), name);
             if (!UnixFileSystem.Exists(path))
             {
-                var rows = await leader.QueryAsync(PostgresQueries.ReadHistoryFile, "pg_wal/" + name);
-                var content = Encoding.UTF8.GetString((byte[])rows[0][0]!);
+                var content = await FetchHistoryAsync(leader, new Timeline(id));
                 AtomicFile.WriteData(path, content, context.DataDirectory);
             }
         }
