@@ -189,7 +189,7 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
             "the member has not run its checks on request",
             gap,
             advice,
-            AdviceCommands.ShowAgentLog()
+            command: null
         );
         return member with
         {

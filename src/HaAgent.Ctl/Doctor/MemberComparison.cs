@@ -48,8 +48,8 @@ internal static partial class MemberComparison
                     proven > CriticalSkew ? Severity.Critical : Severity.Warning,
                     $"the clock is {direction} that of {median.Name}",
                     $"by {Quantities.FormatSeconds(((min + max) / 2).Duration().TotalSeconds)}",
-                    "Synchronize the clocks with NTP. Schedules and event times depend on them, but leases do not.",
-                    AdviceCommands.ShowClock()
+                    "Turn on NTP, which may step the clock. Schedules and event times depend on it, but leases do not.",
+                    AdviceCommands.SynchronizeClock()
                 );
                 yield return finding.About(member.Name);
             }

@@ -54,7 +54,11 @@ internal sealed class CtlContext(CtlHost host, GlobalOptions options, ParsedArgu
     /// </summary>
     public CtlSettings Settings => _settings ??= host.Sources.LoadSettings(options, Log);
 
-    public AdvicePlatform Platform => PlatformDetector.Detect(Settings.Configuration, GetVariable);
+    public AdvicePlatform Platform =>
+        PlatformDetector.Detect(Settings.Configuration, GetVariable) with
+        {
+            CtlOptions = options.Format(),
+        };
 
     public CtlMemberClient Api =>
         _api ??= new CtlMemberClient(Settings.ReadTls(), Clock, Cancellation)

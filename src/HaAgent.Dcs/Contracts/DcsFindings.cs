@@ -9,7 +9,10 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
 {
     private const double MaxQuotaUsage = 0.8;
 
-    private readonly string _command = survey.Command;
+    private const string CompactAdvice =
+        "The command discards the old revisions of all keys, defragments each server, which blocks it briefly, and clears the alarms. Then turn on automatic compaction. If current keys fill the database, raise its quota.";
+
+    private string StartCommand => survey.Unit is { } unit ? AdviceCommands.StartUnit(unit) : survey.Command;
 
     /// <remarks>A client without a quorum may be the one that is cut off, so it reports only on itself.</remarks>
     public IEnumerable<Finding> Find(DateTimeOffset now) =>
@@ -18,7 +21,7 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
             .. survey.Availability == DcsAvailability.Available ? CheckServers().Concat(CheckProtection()) : [],
             .. CheckStorage(),
             .. survey.Certificates.SelectMany(certificate =>
-                CertificateValidity.Check($"of {name} at {certificate.Address}", certificate.Expiry, now, _command)
+                CertificateValidity.Check($"of {name} at {certificate.Address}", certificate.Expiry, now, command: null)
             ),
         ];
 
@@ -30,21 +33,21 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
                 $"no {name} server can be reached",
                 evidence: null,
                 survey.Error,
-                _command
+                survey.Error.Contains("refused", StringComparison.Ordinal) ? StartCommand : survey.Command
             ),
             DcsAvailability.NoQuorum => FindingCatalog
                 .DcsNoQuorum.Warning(
                     $"the {name} servers that can be reached have no quorum",
                     DescribeFailedServers(),
-                    $"Start or reconnect a majority of the {name} servers. If they are lost, see docs/operate/lost-quorum.md.",
-                    _command
+                    $"Start or reconnect a majority of the {name} servers, on their hosts. If they are lost, see docs/operate/lost-quorum.md.",
+                    StartCommand
                 )
                 .WithDetail(survey.Error),
             DcsAvailability.Denied => FindingCatalog
                 .DcsDenied.Warning(
                     $"{name} rejects the credentials, or denies access to the keys",
                     $"Correct the credentials in the configuration file, or their permissions in {name}.",
-                    AdviceCommands.ShowAgentLog()
+                    command: null
                 )
                 .WithDetail(survey.Error),
             _ => FindingCatalog.DcsNoQuorum.Ok($"{name} has a quorum") with
@@ -67,8 +70,8 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
             yield return FindingCatalog.DcsServerDown.Warning(
                 $"a server of {name} is down or unreachable",
                 failed,
-                "Start or reconnect it before another one fails.",
-                _command
+                "Start it on its host, or reconnect it, before another one fails.",
+                StartCommand
             ) with
             {
                 Host = survey.Servers.Where(server => server.IsHealthy == false).ToList() is [var only]
@@ -83,7 +86,7 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
                 $"{name} has fewer than three servers, so it tolerates no failure",
                 ListAddresses(survey.Servers),
                 $"Run three or five {name} servers.",
-                _command
+                command: null
             );
         }
 
@@ -96,7 +99,7 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
                     $"the version of {name} has a known defect",
                     ListAddresses(servers),
                     $"Upgrade {name} to {advisory.FixedIn} or later.",
-                    _command
+                    command: null
                 ) with
                 {
                     Detail = $"{servers.Key} {advisory.Defect}",
@@ -113,7 +116,7 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
                 $"the addresses of {name} lead to separate clusters, each of which can have a primary",
                 split,
                 $"Keep the {name} that has the leader key. Join the other servers to it, or remove their addresses.",
-                _command
+                command: null
             );
         }
 
@@ -122,8 +125,8 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
             yield return FindingCatalog.DcsAlarm.Critical(
                 $"{name} has the alarm {alarm}, and refuses writes",
                 alarm == "NOSPACE" ? "its database has reached its quota" : null,
-                "Remove the cause (for NOSPACE, compact and defragment), then run etcdctl alarm disarm.",
-                _command
+                alarm == "NOSPACE" ? CompactAdvice : "Replace the corrupt server before you clear the alarm.",
+                alarm == "NOSPACE" ? survey.CompactCommand : null
             );
         }
 
@@ -132,8 +135,8 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
             yield return FindingCatalog.DcsQuota.Warning(
                 $"the database of {name} is close to its quota",
                 $"{(int)(survey.QuotaUsage * 100)}% is used",
-                "Compact and defragment it, and turn on automatic compaction.",
-                _command
+                CompactAdvice,
+                survey.CompactCommand
             );
         }
     }
@@ -145,7 +148,7 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
             yield return FindingCatalog.DcsOpen.Warning(
                 $"{name} accepts writes without credentials",
                 $"Turn on access control in {name}. A client that can write there controls the cluster.",
-                _command
+                command: null
             );
         }
 
@@ -154,7 +157,7 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
             yield return FindingCatalog.DcsNoTls.Warning(
                 $"the connections to {name} do not use TLS",
                 $"Give {name} a certificate, and turn on TLS in the members' configuration files.",
-                _command
+                command: null
             );
         }
     }

@@ -12,6 +12,12 @@ public sealed record DcsSurvey(DcsAvailability Availability, ImmutableArray<DcsS
     /// <summary>A command of the DCS's own client that shows the state of the servers, quoted for a shell.</summary>
     public string Command { get; init; } = "";
 
+    /// <summary>A command line that frees the space of old revisions and clears the alarms; null if unknown.</summary>
+    public string? CompactCommand { get; init; }
+
+    /// <summary>The usual systemd unit of a server; null if there is none.</summary>
+    public string? Unit { get; init; }
+
     /// <summary>The active alarms, such as etcd's <c>NOSPACE</c>. The DCS refuses writes while it has one.</summary>
     public ImmutableArray<string> Alarms { get; init; } = [];
 

@@ -26,7 +26,7 @@ public static class ClusterFindings
                 "no agent can be reached from here, although their keys are in the DCS",
                 survey.Reports[0].Error?.TrimEnd('.'),
                 "Check the network and the TLS settings of this host, and the certificates of the REST API.",
-                survey.GetCommands(NodeName.None).List()
+                command: null
             );
             return CheckDcsRecords(survey).Prepend(finding);
         }
@@ -91,7 +91,7 @@ public static class ClusterFindings
                     : "the DCS cannot be read",
                 error.TrimEnd('.'),
                 "Check that the DCS runs, and check the network and the DCS settings.",
-                AdviceCommands.ShowAgentLog()
+                command: null
             ),
             .. reports
                 .SelectMany(report => MemberFindings.FindInReport(scope, report, isLeader: primaries.Contains(report)))
@@ -108,7 +108,7 @@ public static class ClusterFindings
             "the member runs as a second primary",
             "it has no key in this DCS, so it may be using another one",
             "Stop the writes on one of the primaries, and save its data. Then compare the members' DCS settings.",
-            new AdviceCommands(scope, NodeName.None).List()
+            command: null
         )
         select finding.About(report.Name.Value);
 
@@ -153,7 +153,7 @@ public static class ClusterFindings
                     DcsRecord.Failover => commands.FlushSwitchover(),
                     DcsRecord.Operation or DcsRecord.LastingState => commands.AbortOperation(),
                     DcsRecord.Backup => commands.AbortBackup(),
-                    _ => commands.List(),
+                    _ => null,
                 }
             );
         }
@@ -375,7 +375,7 @@ public static class ClusterFindings
             yield return FindingCatalog.OperationFailed.Warning(
                 "a switchover between two clusters has not finished, so both can be read-only",
                 "If switchover-cluster was interrupted, repeat it. If it was abandoned, remove haagent.cluster_switch.",
-                commands.List()
+                command: null
             );
         }
 
@@ -403,8 +403,8 @@ public static class ClusterFindings
         {
             yield return FindingCatalog.OperationFailed.Warning(
                 last.Describe(),
-                "Remove the cause and resume the operation, or abort it.",
-                commands.ShowOperation()
+                last.CanContinue ? "Remove the cause and resume the operation, or abort it." : "Abort the operation.",
+                last.CanContinue ? commands.ResumeOperation() : commands.AbortOperation()
             );
         }
     }
@@ -431,7 +431,7 @@ public static class ClusterFindings
                 "the version of PostgreSQL differs between the members",
                 string.Join("; ", versions.Select(version => $"{version.Key} on {string.Join(", ", version)}")),
                 "Finish the minor upgrade.",
-                survey.GetCommands(NodeName.None).Version()
+                command: null
             );
         }
     }

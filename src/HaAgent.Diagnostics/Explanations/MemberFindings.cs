@@ -17,6 +17,16 @@ internal static class MemberFindings
     {
         var (report, isLeader) = (survey.GetReport(name), name == survey.Cluster.LeaderName);
         var findings = FindInReport(survey.Scope, report, isLeader);
+        if (survey.Settings.Pause && report.State == "stopped")
+        {
+            const string Advice =
+                "The agent starts no server during a pause. Resume the cluster after the maintenance.";
+            var resume = survey.GetCommands(name).Resume();
+            return findings.Select(found =>
+                found.Kind == FindingCatalog.ServerDown ? found.WithRemedy(Advice, resume) : found
+            );
+        }
+
         return !isLeader && report is { State: "running", Answer: { } answer }
             ? findings.Concat(
                 Attribute(name, CheckReplay(survey.GetCommands(name), answer), CheckReplication(survey, report, answer))
@@ -38,13 +48,13 @@ internal static class MemberFindings
             { Error: { } error } => FindingCatalog.MemberUnreachable.Critical(
                 "the agent does not respond on its REST port",
                 error.TrimEnd('.'),
-                "Check the member's host and agent, the network, and restapi.connect_address.",
-                AdviceCommands.ShowAgentStatus()
+                "Start the agent. If it runs, check the network and restapi.connect_address.",
+                AdviceCommands.StartAgent()
             ),
             { Knowledge.IsLoopStalled: true } => FindingCatalog.LoopStalled.Critical(
                 "the agent responds, but its HA loop has stopped",
-                "Save the agent's log, and restart the agent.",
-                AdviceCommands.ShowAgentLog()
+                "Restart the agent. This also restarts PostgreSQL, and can cause a failover.",
+                AdviceCommands.RestartAgentAndServer()
             ),
             { State: not "running" } => FindingCatalog.ServerDown.Critical(
                 report.State == "unknown" ? "PostgreSQL does not respond to its agent" : "PostgreSQL is not in service",
@@ -58,7 +68,7 @@ internal static class MemberFindings
                     : "the member has reported no findings",
                 evidence: null,
                 "Check the member by hand until it runs this version of HaAgent.",
-                commands.Version()
+                command: null
             ) with
             {
                 Question = Question.Writes,
@@ -105,7 +115,7 @@ internal static class MemberFindings
             { IsWalReceiverHung: true } => FindingCatalog.WalReceiverHung.Warning(
                 "the WAL receiver hangs",
                 behind,
-                "Check the walreceiver process and the disk of pg_wal, or restart the member.",
+                "Restart the member, which ends its sessions. If this recurs, check the disk of pg_wal.",
                 commands.Restart()
             ),
             _ when survey.Cluster.IsUnlocked || answer.Tags.NoStream => null,
@@ -118,7 +128,7 @@ internal static class MemberFindings
             _ when survey.HasStalled(report.Name) => FindingCatalog.NotStreaming.Warning(
                 "the replica is connected, but has stopped receiving WAL",
                 behind,
-                "Check the network, its disk and walreceiver process, and its walsender process on the leader.",
+                "Restart the member, which ends its sessions and connects again. If this recurs, check the network and its disk.",
                 commands.Restart()
             ),
             _ when lag > Math.Max(survey.Settings.MaximumLagOnFailover.Value, MinReportedLagBytes) =>
@@ -126,7 +136,7 @@ internal static class MemberFindings
                     "the replica lags by more than maximum_lag_on_failover",
                     behind,
                     "Check the write load, the network and the replica's disk.",
-                    commands.List()
+                    command: null
                 ),
             _ => null,
         };

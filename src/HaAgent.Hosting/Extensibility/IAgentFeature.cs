@@ -35,5 +35,5 @@ internal sealed record FeatureCheck(
 )
 {
     /// <summary>Returns a finding as one line, with its advice and its command.</summary>
-    public static string Format(Finding finding) => $"{finding}. {finding.Advice} Run: {finding.Command}";
+    public static string Format(Finding finding) => $"{finding}. {finding.DescribeRemedy()}";
 }

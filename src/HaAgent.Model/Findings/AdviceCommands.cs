@@ -16,14 +16,21 @@ public sealed class AdviceCommands(string scope, NodeName member)
 
     public static string StartAgent() => "systemctl start haagent";
 
-    public static string ShowAgentStatus() => "systemctl status haagent";
-
     public static string Promote(string pgCtl, string dataDirectory) =>
         $"{ShellArguments.Quote(pgCtl)} promote -D {ShellArguments.Quote(dataDirectory)}";
 
-    public static string ShowKernelLog() => "journalctl -k -n 100";
+    /// <summary>Starts a unit of systemd.</summary>
+    public static string StartUnit(string unit) => $"systemctl start {ShellArguments.Quote(unit)}";
 
-    public static string ShowClock() => "timedatectl status";
+    /// <param name="signal">The name of the signal, without <c>SIG</c>.</param>
+    /// <param name="pids">The process IDs, separated by spaces.</param>
+    public static string Signal(string signal, string pids) => Join(["kill", "-s", signal, .. pids.Split(' ')]);
+
+    /// <summary>Creates a directory if it is missing, and lets a user write to it.</summary>
+    public static string ProvideDirectory(string path, string user) =>
+        Join(["install", "-d", "-m", "750", "-o", user, path]);
+
+    public static string SynchronizeClock() => "timedatectl set-ntp true";
 
     public static string ShowPoolerStatus() => "systemctl status pgbouncer haagent-pgbouncer";
 
@@ -31,8 +38,6 @@ public sealed class AdviceCommands(string scope, NodeName member)
     public static string RunInPooler(string host, int port, string user, string command) =>
         $"psql -h {ShellArguments.Quote(host)} -p {port} -U {ShellArguments.Quote(user)} "
         + $"-c {ShellArguments.Quote(command)} pgbouncer";
-
-    public static string ShowHaProxyStatus() => "systemctl status haproxy";
 
     /// <param name="socket">The path or the <c>HOST:PORT</c> of an admin socket.</param>
     public static string RunInHaProxy(string socket, string command) =>
@@ -45,13 +50,7 @@ public sealed class AdviceCommands(string scope, NodeName member)
 
     public static string ShowIpAddresses() => "ip address show";
 
-    public static string ShowDisk(string path) => $"df -h --output {ShellArguments.Quote(path)}";
-
-    public static string ShowCertificate(string path) => $"openssl x509 -noout -dates -in {ShellArguments.Quote(path)}";
-
     public static string ShowNameServers() => "cat /etc/resolv.conf";
-
-    public static string ShowWatchdogDevice(string path) => $"ls -l {ShellArguments.Quote(path)}";
 
     public static string ProbeServer(string url) => $"pg_isready -d {ShellArguments.Quote(url)}";
 
@@ -69,7 +68,7 @@ public sealed class AdviceCommands(string scope, NodeName member)
     {
         var kubectl =
             kubernetesNamespace.Length == 0 ? "kubectl" : $"kubectl -n {ShellArguments.Quote(kubernetesNamespace)}";
-        if (pod is null || hostCommand == ShowPoolerStatus() || hostCommand == ShowHaProxyStatus())
+        if (pod is null || hostCommand == ShowPoolerStatus() || hostCommand == StartUnit("haproxy"))
         {
             return $"{kubectl} get pods -o wide";
         }
@@ -100,7 +99,7 @@ public sealed class AdviceCommands(string scope, NodeName member)
 
     public string Rollout() => Ctl("rollout");
 
-    public string ShowOperation() => Ctl("operation status");
+    public string ResumeOperation() => Ctl("operation resume");
 
     public string CreateBackup() => Ctl("backup create");
 
@@ -132,7 +131,14 @@ public sealed class AdviceCommands(string scope, NodeName member)
 
     public string AbortBackup() => Ctl("operation abort", "--backup");
 
-    public string ShowConfig() => Ctl("show-config");
+    /// <summary>Runs all checks, and shows their confidential parts.</summary>
+    public string Doctor() => Ctl("doctor");
+
+    /// <summary>Turns lines of a configuration file into comments, and reloads the member.</summary>
+    /// <param name="file">The absolute path.</param>
+    /// <param name="lines">An address in the syntax of <c>sed</c>.</param>
+    public string CommentOut(string file, string lines) =>
+        $"{Join(["sed", "-i", "--follow-symlinks", $"{lines} s/^/#/", file])} && {Ctl("reload", member.Value, "--force")}";
 
     public string EditConfig() => Ctl("edit-config");
 
@@ -145,13 +151,28 @@ public sealed class AdviceCommands(string scope, NodeName member)
     /// <inheritdoc cref="SetSetting"/>
     public string SetParameter(string name, string value) => Ctl("edit-config", "-p", $"{name}={value}");
 
+    /// <summary>Removes a recovery parameter from both sections that can hold it.</summary>
+    public string UnsetRecoveryParameter(string name) =>
+        Ctl("edit-config", "-s", $"postgresql.recovery_conf.{name}=null", "-p", $"{name}=null");
+
     /// <param name="sql">A statement whose identifiers and literals are already quoted for SQL.</param>
     public string Query(string sql) => Ctl("query", "-m", member.Value, "-c", sql);
+
+    /// <summary>Like <see cref="Query"/>, for a statement that works only in one database.</summary>
+    public string QueryIn(string database, string sql) => Ctl("query", "-m", member.Value, "-c", sql, "-d", database);
 
     /// <summary>Returns whether a command is a <see cref="Query"/>, which logs in to this member's server.</summary>
     public bool IsQuery(string? command) =>
         command?.StartsWith(Ctl("query", "-m", member.Value, "-c"), StringComparison.Ordinal) == true;
 
     private string Ctl(string command, params string[] arguments) =>
-        $"haagentctl {command} {string.Join(' ', arguments.Prepend(scope).Select(ShellArguments.Quote))}";
+        $"haagentctl {command} {Join([scope, .. arguments])}";
+
+    private static string Join(string[] arguments) => string.Join(' ', arguments.Select(Quote));
+
+    /// <summary>Keeps the literals of SQL readable, unless a shell would expand something in double quotes.</summary>
+    private static string Quote(string argument) =>
+        argument.Contains('\'', StringComparison.Ordinal) && !argument.Any(@"""$`\!".Contains)
+            ? $"\"{argument}\""
+            : ShellArguments.Quote(argument);
 }

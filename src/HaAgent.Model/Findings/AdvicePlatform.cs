@@ -6,8 +6,36 @@ namespace HaAgent.Model.Findings;
 /// <param name="KubernetesNamespace">Empty if it is unknown; null outside of Kubernetes.</param>
 public readonly record struct AdvicePlatform(bool IsContainer, string? KubernetesNamespace)
 {
-    /// <summary>Replaces a command for a host with one that works on this platform.</summary>
-    public Finding Adapt(Finding finding, string scope)
+    /// <summary>The global options with which the operator has called <c>haagentctl</c>, quoted for a shell.</summary>
+    public string? CtlOptions { get; init; }
+
+    /// <summary>Replaces the command with one that works on this platform, and with the operator's options.</summary>
+    public Finding Adapt(Finding finding, string scope) => AddCtlOptions(AdaptHostCommand(finding, scope));
+
+    private Finding AddCtlOptions(Finding finding)
+    {
+        const string Program = "haagentctl ";
+        if (finding.Command is not { } command || string.IsNullOrEmpty(CtlOptions))
+        {
+            return finding;
+        }
+
+        // The name of the program can also occur in a quoted argument, which must not change.
+        var start = command.Split(' ')[0] switch
+        {
+            "haagentctl" => 0,
+            "sed" => command.LastIndexOf(Program, StringComparison.Ordinal),
+            _ => -1,
+        };
+        return start < 0
+            ? finding
+            : finding with
+            {
+                Command = command.Insert(start + Program.Length, $"{CtlOptions} "),
+            };
+    }
+
+    private Finding AdaptHostCommand(Finding finding, string scope)
     {
         var isForHost = finding.Command?.Split(' ')[0] is not (null or "haagentctl" or "kubectl");
         var runsInPod = isForHost && KubernetesNamespace is not null && finding.Member is not null;

@@ -31,9 +31,6 @@ public sealed record ConnectionFailure(string Cause, string Advice, bool IsUnrea
         ),
     ];
 
-    /// <summary>Whether only this role is affected, so that another one can still log in.</summary>
-    public bool IsOfRole => Advice == Role;
-
     public static ConnectionFailure Classify(string error) =>
         Known
             .Where(known => known.Phrases.Any(phrase => error.Contains(phrase, StringComparison.OrdinalIgnoreCase)))
@@ -41,7 +38,7 @@ public sealed record ConnectionFailure(string Cause, string Advice, bool IsUnrea
             .FirstOrDefault(new ConnectionFailure("the attempt ends with an error", "Check the server's address."));
 
     /// <summary>Returns a warning that adds the cause of the error to a clause.</summary>
-    public static Finding Report(FindingKind kind, string clause, string? evidence, string error, string command)
+    public static Finding Report(FindingKind kind, string clause, string? evidence, string error, string? command)
     {
         var failure = Classify(error);
         return kind.Warning($"{clause}: {failure.Cause}", evidence, failure.Advice, command).WithDetail(error);

@@ -8,22 +8,22 @@ public sealed record FindingKind(string Id, Question Question, FindingTraits Tra
     /// <summary>Returns a fact that the answer to the question states. Most checks pass without a finding.</summary>
     public Finding Ok(string fact) => new(Id, Question, Severity.Ok, fact);
 
-    public Finding Unknown(string cause, string? evidence, string advice, string command) =>
+    public Finding Unknown(string cause, string? evidence, string advice, string? command) =>
         Create(Severity.Unknown, cause, evidence, advice, command);
 
-    public Finding Warning(string cause, string? evidence, string advice, string command) =>
+    public Finding Warning(string cause, string? evidence, string advice, string? command) =>
         Create(Severity.Warning, cause, evidence, advice, command);
 
-    public Finding Critical(string cause, string? evidence, string advice, string command) =>
+    public Finding Critical(string cause, string? evidence, string advice, string? command) =>
         Create(Severity.Critical, cause, evidence, advice, command);
 
-    public Finding Unknown(string cause, string advice, string command) => Unknown(cause, null, advice, command);
+    public Finding Unknown(string cause, string advice, string? command) => Unknown(cause, null, advice, command);
 
-    public Finding Warning(string cause, string advice, string command) => Warning(cause, null, advice, command);
+    public Finding Warning(string cause, string advice, string? command) => Warning(cause, null, advice, command);
 
-    public Finding Critical(string cause, string advice, string command) => Critical(cause, null, advice, command);
+    public Finding Critical(string cause, string advice, string? command) => Critical(cause, null, advice, command);
 
-    public Finding Create(Severity severity, string cause, string? evidence, string advice, string command) =>
+    public Finding Create(Severity severity, string cause, string? evidence, string advice, string? command) =>
         new(Id, Question, severity, cause)
         {
             Evidence = evidence,

@@ -62,7 +62,7 @@ internal static class NodeProblem
                 ?? NoteBlockedCommits(view, FindRepairProblem(view))
                 ?? FindServerProblem(view, commands)
                 ?? FindPauseProblem(view),
-            FindSyncProblem(view, commands),
+            FindSyncProblem(view),
             FindUnusedSlots(view, commands),
             FindLogicalSlotProblem(view),
             .. FindAgentProblems(view, commands),
@@ -96,7 +96,7 @@ internal static class NodeProblem
             where cause.IsFault && !cause.Kind.Has(FindingTraits.InTable)
             where !IsDescribedByOtherMember(cause)
             let subject = cause.Member is null || cause.Member == view.Self.Value ? "" : $"member {cause.Member}: "
-            select $"{subject}{cause.Cause} [{cause.Id}]. {cause.Advice} Command: {cause.Command}";
+            select $"{subject}{cause.Cause} [{cause.Id}]. {cause.DescribeRemedy()}";
         return string.Join(Finding.Separator, causes.Take(MaxDescribedCauses)) is { Length: > 0 } text ? text : null;
 
         static bool IsWriteFault(Finding finding) => finding.Kind == FindingCatalog.WriteFault;
@@ -149,7 +149,7 @@ internal static class NodeProblem
                 ? "the DCS is unreachable, and the DNS lookup of its host name fails"
                 : "the DCS is unreachable from this member";
             yield return DcsUnreachable
-                .Critical(cause, "Check the DCS and the network.", AdviceCommands.ShowAgentLog())
+                .Critical(cause, "Check the DCS and the network.", command: null)
                 .ForRole(view.State.Dcs.Last?.LeaderName == view.Self);
         }
 
@@ -192,7 +192,7 @@ internal static class NodeProblem
         )
         {
             const string Cause = "the configured short timing is not in force";
-            yield return TimingBlocked.Warning(Cause, obstacle, "Migrate all members to HaAgent.", commands.Version());
+            yield return TimingBlocked.Warning(Cause, obstacle, "Migrate all members to HaAgent.", command: null);
         }
 
         foreach (var setting in view.Settings.InvalidSettings)
@@ -408,7 +408,7 @@ internal static class NodeProblem
         }
 
         return DescribeFailingRepair(view) is { } cause
-            ? WithError(RepairFailing.Warning(cause, RetryAdvice, AdviceCommands.ShowAgentLog()), view.LastJobError)
+            ? WithError(RepairFailing.Warning(cause, RetryAdvice, command: null), view.LastJobError)
             : null;
 
         Finding AdviseReinit(string text) => AskOperator(view, DataUnusable, text, Waits.UnusableData, view.Self);
@@ -438,7 +438,7 @@ internal static class NodeProblem
     {
         if (view.Sql() is null && view.State.Server.LastStartFailure is { } failure)
         {
-            var failed = StartFailed.Critical("PostgreSQL does not start", RetryAdvice, AdviceCommands.ShowAgentLog());
+            var failed = StartFailed.Critical("PostgreSQL does not start", RetryAdvice, command: null);
             return WithError(failed, failure.Detail).ForRole(!view.HasOtherLeader());
         }
 
@@ -483,7 +483,7 @@ internal static class NodeProblem
             : null;
     }
 
-    private static Finding? FindSyncProblem(NodeView view, AdviceCommands commands)
+    private static Finding? FindSyncProblem(NodeView view)
     {
         if (view.HasLease() && view.State.Replication.Distrusted.Problem is { } problem)
         {
@@ -493,7 +493,11 @@ internal static class NodeProblem
         if (FrozenWalSenders.FindWithStalePriority(view) is { } frozen)
         {
             var cause = $"the WAL sender with PID {frozen.Pid} is frozen, so {frozen.ApplicationName} receives no WAL";
-            return ReportSenders(WalSenderFrozen, cause) with { Peer = frozen.ApplicationName };
+            var resume = AdviceCommands.Signal("CONT", $"{frozen.Pid}");
+            return WalSenderFrozen.Warning(cause, "Resume the process, and find out what has stopped it.", resume) with
+            {
+                Peer = frozen.ApplicationName,
+            };
         }
 
         if (view.HasValidAuthority() && SyncPolicy.FindStalledStandby(view) is { } stalled)
@@ -513,14 +517,8 @@ internal static class NodeProblem
             ? ReportSenders(NoSyncStandby, shortfall)
             : null;
 
-        Finding ReportSenders(FindingKind kind, string cause) =>
-            kind.Create(
-                GetSeverity(kind),
-                cause,
-                null,
-                "Check the standbys.",
-                commands.Query("TABLE pg_stat_replication")
-            );
+        static Finding ReportSenders(FindingKind kind, string cause) =>
+            kind.Create(GetSeverity(kind), cause, null, "Check the standbys.", command: null);
     }
 
     private static Finding? FindUnusedSlots(NodeView view, AdviceCommands commands)
@@ -532,7 +530,7 @@ internal static class NodeProblem
         return unused.ToList() is [var first, ..] names
             ? SlotUnused.Warning(
                 $"unused replication slots retain WAL on this standby: {string.Join(", ", names)}",
-                "Drop each that no consumer will need.",
+                "Drop each that no consumer will need. The command drops the first, and the position in it is lost.",
                 commands.Query($"SELECT pg_drop_replication_slot('{first}')")
             )
             : null;

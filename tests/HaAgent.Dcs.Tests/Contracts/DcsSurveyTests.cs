@@ -7,6 +7,7 @@ using HaAgent.Testing;
 using HaAgent.Testing.Consul;
 using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Etcd;
+using HaAgent.Testing.Processes;
 using Microsoft.Extensions.Time.Testing;
 
 namespace HaAgent.Dcs.Tests.Contracts;
@@ -65,6 +66,25 @@ public sealed class DcsSurveyTests
         Assert.Equal(["NOSPACE"], survey.Alarms);
         Assert.Equal("dcs_alarm", FindFaults(survey)[0].Id);
         Assert.False(survey.IsOpen || survey.IsUnencrypted, "Other hosts cannot reach loopback.");
+    }
+
+    [Fact]
+    public async Task AdvisedCommandMakesAFullEtcdWritable()
+    {
+        await using var etcd = await EtcdServers.StartAsync(new() { QuotaBytes = 1 << 20 });
+        var value = new string('x', 64 << 10);
+        await Assert.ThrowsAnyAsync<Exception>(async () =>
+        {
+            for (var i = 0; i < 1000; i++)
+            {
+                await etcd.WriteAsync("/large", value);
+            }
+        });
+
+        var alarm = FindFaults(await SurveyEtcdAsync(new() { ["hosts"] = etcd.Hosts }))[0];
+        (await CommandRunner.RunAsync("sh", ["-c", alarm.Command!], TimeSpan.FromMinutes(1))).EnsureSuccess();
+
+        await etcd.WriteAsync("/large", value);
     }
 
     [Fact]

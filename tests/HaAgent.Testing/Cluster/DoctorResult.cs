@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.Testing.Cluster;
@@ -42,11 +43,15 @@ public sealed record DoctorResult(int ExitCode, JsonNode Report)
 
     /// <summary>Returns the command of each cause and symptom.</summary>
     public IEnumerable<string> GetCommands() =>
-        Groups.SelectMany(GetFindings).Select(finding => $"{finding["command"]}");
+        Groups.SelectMany(GetFindings).Select(GetCommand).Where(command => command.Length > 0);
 
     /// <summary>Returns the command of the first finding with this ID.</summary>
     public string GetCommand(string id) =>
-        $"{Groups.SelectMany(GetFindings).First(finding => (string?)finding["id"] == id)["command"]}";
+        GetCommand(Groups.SelectMany(GetFindings).First(finding => (string?)finding["id"] == id));
+
+    /// <summary>Omits the configuration file, whose path differs in each test.</summary>
+    private static string GetCommand(JsonNode finding) =>
+        Regex.Replace($"{finding["command"]}", @"^haagentctl -c ('[^']*'|\S+)", "haagentctl");
 
     public override string ToString() => string.Join('\n', Findings);
 

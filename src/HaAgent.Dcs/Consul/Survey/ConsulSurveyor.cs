@@ -53,6 +53,7 @@ internal sealed class ConsulSurveyor(ConsulConnection connection, CancellationTo
         {
             Error = (read.Error ?? peerReply.Error)?.Message
                 ?? "the token may not read the servers' nodes (node_prefix), or they are in another datacenter",
+            Unit = "consul",
             Command =
                 $"consul members -http-addr {ShellArguments.Quote($"{options.Address.Scheme}://{options.Address.Authority}")}"
                 + options.Tls?.FormatFileOptions("-ca-file", "-client-cert", "-client-key"),

@@ -17,6 +17,9 @@ namespace HaAgent.Dcs.Etcd.Survey;
 /// <summary>Asks each etcd member for its status, and for a read that needs a quorum.</summary>
 internal sealed class EtcdSurveyor(EtcdOptions options, TimeProvider clock, CancellationToken cancellationToken)
 {
+    /// <summary>The Ansible role installs this script, which has the credentials of etcd's root user.</summary>
+    private const string AdminScript = "/usr/local/sbin/haagent-etcdctl";
+
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
     public async Task<DcsSurvey> RunAsync()
@@ -46,7 +49,9 @@ internal sealed class EtcdSurveyor(EtcdOptions options, TimeProvider clock, Canc
         return new DcsSurvey(availability, [.. servers])
         {
             Error = DescribeError(availability, probes),
-            Command = BuildCommand(configured),
+            Command = $"{FormatEtcdctl(configured, options.User?.Name)} endpoint health",
+            CompactCommand = BuildCompactCommand(probes),
+            Unit = "etcd",
             Split = await FindSplitAsync(probes),
             IsLocalOnly = voters.Count == 1 && urls.All(url => url.IsLoopback),
             QuotaUsage = probes.Select(probe => probe.QuotaUsage).DefaultIfEmpty().Max(),
@@ -154,6 +159,7 @@ internal sealed class EtcdSurveyor(EtcdOptions options, TimeProvider clock, Canc
         return new EndpointProbe(url, status.Message, members.Message, outcome, await expiry, isAnonymous)
         {
             Alarms = await FindAlarmsAsync(),
+            Revision = read.Message?.Header?.Revision,
         };
 
         // Some versions reveal the status only to root. Any user may list the alarms, but that needs a quorum.
@@ -188,6 +194,8 @@ internal sealed class EtcdSurveyor(EtcdOptions options, TimeProvider clock, Canc
     {
         public IEnumerable<string> Alarms { get; init; } = [];
 
+        public long? Revision { get; init; }
+
         /// <summary>etcd has reported its quota since version 3.6.</summary>
         public double QuotaUsage => Status is { DbSizeQuota: > 0 } ? (double)Status.DbSize / Status.DbSizeQuota : 0;
 
@@ -198,12 +206,30 @@ internal sealed class EtcdSurveyor(EtcdOptions options, TimeProvider clock, Canc
         public bool IsDenied => EtcdErrors.Classify(Read) == EtcdStatusKind.NeedsLogin;
     }
 
+    /// <remarks>See "Space quota" in etcd's maintenance guide. Only root may defragment and clear alarms.</remarks>
+    private string? BuildCompactCommand(EndpointProbe[] probes)
+    {
+        if (probes.Min(probe => probe.Revision) is not { } revision)
+        {
+            return null;
+        }
+
+        var urls = probes.Where(probe => probe.Read.IsOk).Select(probe => probe.Url);
+        var hasScript = File.Exists(AdminScript);
+        var user = options.User is null ? null : "root";
+        var etcdctl = $"{(hasScript ? AdminScript : FormatEtcdctl(urls, user))} --command-timeout 60s";
+        var defragment = hasScript ? "defrag --cluster" : "defrag";
+
+        // The compaction fails if it has already been done, which must not prevent the other steps.
+        return $"{etcdctl} compact --physical {revision}; {etcdctl} {defragment} && {etcdctl} alarm disarm";
+    }
+
     /// <remarks>etcdctl prompts for the user's password.</remarks>
-    private string BuildCommand(IEnumerable<Uri> endpoints)
+    private string FormatEtcdctl(IEnumerable<Uri> endpoints, string? userName)
     {
         var urls = string.Join(',', endpoints.Select(url => $"{url.Scheme}://{url.Host}:{url.Port}"));
         var files = options.Tls?.FormatFileOptions("--cacert", "--cert", "--key");
-        var user = options.User is { Name: var name } ? $" --user {ShellArguments.Quote(name)}" : "";
-        return $"etcdctl --endpoints {ShellArguments.Quote(urls)}{files}{user} endpoint health";
+        var user = userName is null ? "" : $" --user {ShellArguments.Quote(userName)}";
+        return $"etcdctl --endpoints {ShellArguments.Quote(urls)}{files}{user}";
     }
 }

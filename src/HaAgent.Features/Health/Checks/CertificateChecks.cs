@@ -20,7 +20,7 @@ internal sealed class CertificateChecks(ServerClient postgres, TimeProvider cloc
 
     /// <summary>Checks the files of the local configuration. The validation reports those that are unusable.</summary>
     public static IEnumerable<Finding> CheckConfigured(JsonObject root, DateTimeOffset now) =>
-        Find(root).Select(Read).SelectMany(file => CheckExpiry(file, now));
+        Find(root).Select(Read).SelectMany(file => CheckExpiry(file, now, command: null));
 
     public async Task<IEnumerable<Finding>> RunAsync(CheckContext context)
     {
@@ -37,7 +37,7 @@ internal sealed class CertificateChecks(ServerClient postgres, TimeProvider cloc
 
     private IEnumerable<Finding> Check(CertificateInUse file, CheckContext context)
     {
-        foreach (var finding in CheckExpiry(file, clock.GetUtcNow()))
+        foreach (var finding in CheckExpiry(file, clock.GetUtcNow(), context.Commands.Reload()))
         {
             var stopsClients = file.Setting == ServerSetting && finding.Kind == FindingCatalog.CertificateExpired;
             yield return stopsClients && context.IsLeader ? finding with { Question = Question.Writes } : finding;
@@ -57,9 +57,11 @@ internal sealed class CertificateChecks(ServerClient postgres, TimeProvider cloc
         }
     }
 
-    private static IEnumerable<Finding> CheckExpiry(CertificateInUse file, DateTimeOffset now) =>
+    private static IEnumerable<Finding> CheckExpiry(CertificateInUse file, DateTimeOffset now, string? command) =>
         file.Expiry is { } expiry
-            ? CertificateValidity.Check($"in {file.Setting}", expiry, now, AdviceCommands.ShowCertificate(file.Path))
+            ? CertificateValidity
+                .Check($"in {file.Setting}", expiry, now, command)
+                .Select(finding => finding.WithDetail(file.Path))
             : [];
 
     private static IEnumerable<(string Setting, string Path)> Find(JsonNode? node, string setting = "") =>

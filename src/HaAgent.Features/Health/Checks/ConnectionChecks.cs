@@ -139,7 +139,7 @@ internal sealed class ConnectionChecks(CheckContext context, HttpPeerClient peer
                     "pg_rewind could not use its login",
                     $"on {member.Name}",
                     rewindError,
-                    GetLoginCommand(server, rewindError)
+                    GetLoginCommand(rewindError)
                 )
             );
         }
@@ -160,18 +160,12 @@ internal sealed class ConnectionChecks(CheckContext context, HttpPeerClient peer
         var command =
             isUnreachable || server.Remote is not null
                 ? AdviceCommands.ProbeServer(server.ConnUrl)
-                : GetLoginCommand(server, error);
+                : GetLoginCommand(error);
         return ConnectionFailure.Report(kind, clause, server.ConnUrl, error, command);
     }
 
-    /// <remarks>A query would need a login that the same fault may prevent, unless the fault is in the role.</remarks>
-    private string GetLoginCommand(Upstream server, string error)
-    {
-        var commands = new AdviceCommands(context.Status.Scope, server.Name);
-        return ConnectionFailure.Classify(error).IsOfRole
-            ? commands.Query("SELECT rolname, rolcanlogin, rolreplication, rolconnlimit, rolvaliduntil FROM pg_roles")
-            : commands.ShowConfig();
-    }
+    private string? GetLoginCommand(string error) =>
+        error.Contains("pg_hba.conf", StringComparison.Ordinal) ? context.Commands.EditConfig() : null;
 
     private IEnumerable<Finding> CheckScheme(Member member)
     {

@@ -49,7 +49,7 @@ internal static class HostChecks
             yield return FindingCatalog.GuardOff.Warning(
                 "haagent.guard is off and no watchdog is in use, so a primary stays writable if its agent hangs",
                 "Remove haagent.guard from the configuration, and restart the agent.",
-                AdviceCommands.ShowAgentStatus()
+                command: null
             );
         }
 
@@ -59,7 +59,7 @@ internal static class HostChecks
                 "watchdog.mode is automatic, but the device is unusable",
                 deviceError,
                 "Load a watchdog driver and let the agent's user write to the device, or set watchdog.mode to off.",
-                AdviceCommands.ShowWatchdogDevice(watchdog.Device)
+                command: null
             );
         }
     }
@@ -99,7 +99,7 @@ internal static class HostChecks
                 .EventJournal.Warning(
                     "the file of the event journal has a fault",
                     "Check the file's disk and permissions. After a corruption, restart the agent to clear this warning.",
-                    AdviceCommands.ShowAgentLog()
+                    command: null
                 )
                 .WithDetail(fault);
         }

@@ -19,7 +19,7 @@ internal sealed class ServerChecks(ServerClient postgres)
     public NodeCheck[] All =>
         [
             new("PostgreSQL's log", Question.Writes, CheckSchedule.Continuous, context =>
-                Task.FromResult(ReadLog(context))
+                _checker.AddRemediesAsync(ReadLog(context), Describe(context))
             ),
             new("the sessions", Question.Writes, CheckSchedule.Continuous, context =>
                 _checker.CheckSessionsAsync(Describe(context), () => CountLoggedErrors(context))
@@ -78,13 +78,11 @@ internal sealed class ServerChecks(ServerClient postgres)
             ? [finding.ForRole(context.IsLeader)]
             : [];
 
-    private async Task<IEnumerable<Finding>> CheckActivityAsync(CheckContext context) =>
-        (await _checker.CheckActivityAsync(Describe(context))).Select(AddArchiveError);
-
-    private Finding AddArchiveError(Finding finding) =>
-        finding.IsFault && finding.Kind == FindingCatalog.ArchiveFailing
-            ? finding.WithDetail(_log.ArchiveError)
-            : finding;
+    private Task<IEnumerable<Finding>> CheckActivityAsync(CheckContext context)
+    {
+        ReadLog(context); // The remedy for a failing archive depends on its latest error.
+        return _checker.CheckActivityAsync(Describe(context));
+    }
 
     private CheckedMember Describe(CheckContext context) =>
         new(context.Commands, postgres.Configuration, context.IsLeader)
@@ -101,6 +99,10 @@ internal sealed class ServerChecks(ServerClient postgres)
             Faults = context.Faults,
             RecurringError = _log.RecurringError,
             Members = context.Status.LastCluster?.Members ?? [],
+            IsSyncModeOn = context.Status.Settings.Sync.IsOn,
+            MemberSlots = context.Status.LastCluster?.GetMemberSlotNames() ?? [],
+            ArchiveError = _log.ArchiveError,
+            PermanentSlots = context.Status.Settings.PermanentSlots.Select(slot => slot.Name),
             PendingRestart = context.Status.PendingRestart.Select(parameter => parameter.Name),
             OversizedSlot = context.Status.View?.State.Housekeeping.OversizedSlot,
         };

@@ -143,7 +143,7 @@ internal sealed class CheckRunner(
 
             if (doLoginsFail && context.Commands.IsQuery(finding.Command))
             {
-                finding = finding with { Command = AdviceCommands.ShowAgentLog() };
+                finding = finding.WithRemedy("Restore the logins first, because the remedy needs one.", command: null);
             }
 
             yield return node.Settings.Platform.Adapt(finding, node.Scope);

@@ -87,7 +87,7 @@ internal sealed partial class FindingPublisher(
         foreach (var finding in lasting.ExceptBy(statuses.CheckFindings.Select(GetKey), GetKey))
         {
             var printable = finding.ToPrintable();
-            LogFinding(_logger, printable, printable.Advice, printable.Command);
+            LogFinding(_logger, printable, printable.DescribeRemedy());
         }
 
         (_previous, statuses.CheckFindings) = (current, lasting);
@@ -101,7 +101,7 @@ internal sealed partial class FindingPublisher(
             .ToList();
         foreach (var finding in waits.ExceptBy(_loggedWaits.Select(GetKey), GetKey))
         {
-            LogFinding(_logger, finding, finding.Advice, finding.Command);
+            LogFinding(_logger, finding, finding.DescribeRemedy());
         }
 
         _loggedWaits = waits;
@@ -109,12 +109,8 @@ internal sealed partial class FindingPublisher(
 
     private static (string, string?) GetKey(Finding finding) => finding.Key;
 
-    [LoggerMessage(
-        EventId = 7700,
-        Level = LogLevel.Warning,
-        Message = "Finding {Finding}. {Advice} Command: {Command}"
-    )]
-    private static partial void LogFinding(ILogger logger, Finding finding, string? advice, string? command);
+    [LoggerMessage(EventId = 7700, Level = LogLevel.Warning, Message = "Finding {Finding}. {Advice}")]
+    private static partial void LogFinding(ILogger logger, Finding finding, string? advice);
 
     [LoggerMessage(EventId = 7701, Level = LogLevel.Error, Message = "The findings could not be published")]
     private static partial void LogInternalError(ILogger logger, Exception exception);

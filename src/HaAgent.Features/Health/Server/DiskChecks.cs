@@ -49,18 +49,18 @@ public sealed class DiskChecks
             "the data from before a rebuild is kept",
             string.Join(", ", copy.Linked.Prepend(copy.Location)),
             "The agent deletes it when its replacement streams. Otherwise delete it when you no longer need it.",
-            AdviceCommands.ShowDisk(copy.Location)
+            command: null
         );
 
     internal static IEnumerable<Finding> Judge(string path, StatVfsBuffer disk, Func<string> describeContents)
     {
-        var (subject, command) = ($"the file system of {path}", AdviceCommands.ShowDisk(path));
+        var subject = $"the file system of {path}";
         if ((disk.Flags & Libc.ST_RDONLY) != 0)
         {
             yield return FindingCatalog.DiskReadOnly.Critical(
                 $"{subject} is mounted read-only",
                 "Look for I/O errors in the kernel's log. Repair the file system, and mount it again.",
-                command
+                command: null
             );
         }
 
@@ -75,7 +75,7 @@ public sealed class DiskChecks
                 $"{subject} is {(isFull ? "full" : "nearly full")}",
                 $"{FormatBytes(free)} of {FormatBytes(total)} are free; {describeContents()}",
                 SpaceAdvice,
-                command
+                command: null
             );
         }
 
@@ -86,7 +86,7 @@ public sealed class DiskChecks
                 $"{subject} is running out of inodes",
                 $"{disk.AvailableInodes} of {disk.Inodes} are free",
                 "Find the directory that has very many files with du --inodes.",
-                command
+                command: null
             );
         }
 
@@ -96,7 +96,7 @@ public sealed class DiskChecks
                 "PostgreSQL lacks room for new files",
                 path,
                 SpaceAdvice,
-                command
+                command: null
             );
         }
     }

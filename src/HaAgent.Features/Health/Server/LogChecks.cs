@@ -60,20 +60,11 @@ public sealed class LogChecks
         );
         return _classifier
             .GetFindings(member.Commands, _context.Now)
-            .Select(PointToServerLog)
             .Select(finding => member.IsLeader ? ReplaceReinit(finding, member.Commands) : finding)
             .Append(CheckLibraries(member, startError))
             .Append(CheckPausedBootstrap())
             .OfType<Finding>();
     }
-
-    private Finding PointToServerLog(Finding finding) =>
-        finding.Command == AdviceCommands.ShowAgentLog()
-            ? finding with
-            {
-                Command = AdviceCommands.ShowServerLog(_files.ElementAtOrDefault(1)?.Path),
-            }
-            : finding;
 
     /// <summary>The leader of a standby cluster cannot be reinitialized.</summary>
     private static Finding ReplaceReinit(Finding finding, AdviceCommands commands) =>

@@ -138,35 +138,32 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
     }
 
     /// <summary>Returns the advice and the command of the rule's kind.</summary>
-    public (string Advice, string Command) Advise(AdviceCommands commands) =>
+    public (string Advice, string? Command) Advise(AdviceCommands commands) =>
         Kind switch
         {
             _ when Kind == WalRemoved || Kind == WalMismatch => (
-                "Replace this replica's data with a base backup of the leader.",
+                "Discard this replica's data, and replace it with a base backup of the leader.",
                 commands.Reinit(fromLeader: true)
             ),
-            _ when Kind == LoginsRefused => (
-                "Compare the client's settings with the role and with pg_hba.conf.",
-                AdviceCommands.ShowAgentLog()
-            ),
+            _ when Kind == LoginsRefused => ("Compare the client's settings with the role and with pg_hba.conf.", null),
             _ when Kind == WritesRefused => (
                 "Check that the applications connect to the leader. If they do, run RECONNECT in PgBouncer.",
-                commands.List()
+                null
             ),
             _ when Kind == RecoveryConflicts => (
-                "Turn on hot_standby_feedback, or raise max_standby_streaming_delay.",
+                "Turn on hot_standby_feedback, which lets queries on replicas delay vacuum, or raise max_standby_streaming_delay.",
                 commands.SetParameter("hot_standby_feedback", "on")
             ),
             _ when Kind == DataCorrupt => (
                 "Check the disk. Rebuild a damaged index with REINDEX. For a table, compare it with another member's.",
-                AdviceCommands.ShowAgentLog()
+                null
             ),
-            _ when Kind == ServerCrashed => ("Check the host's memory and disks.", AdviceCommands.ShowKernelLog()),
+            _ when Kind == ServerCrashed => ("Check the host's memory and disks.", null),
             _ when Kind == PoolerErrors => (
                 "Remove the cause that PgBouncer's log names.",
                 AdviceCommands.ShowPoolerStatus()
             ),
-            _ => ("Remove the cause that PostgreSQL's log names.", AdviceCommands.ShowAgentLog()),
+            _ => ("Remove the cause that PostgreSQL's log names.", null),
         };
 
     private static LogRule Stalled(FindingKind kind, string cause, params string[] phrases) =>

@@ -6,10 +6,6 @@ namespace HaAgent.Features.Health.Server;
 /// <summary>Asks the local server whom it admits, and whether pg_rewind could work on it.</summary>
 internal static class ServerAccessChecks
 {
-    /// <summary>The query with which an operator lists the rules. Their options can contain secrets.</summary>
-    private const string ShowRules =
-        "SELECT line_number, type, database, user_name, address, netmask, auth_method FROM pg_hba_file_rules";
-
     private const string Query = """
         SELECT current_setting('listen_addresses'), current_setting('ssl')::bool,
                current_setting('wal_log_hints') = 'on' OR current_setting('data_checksums') = 'on',
@@ -40,7 +36,7 @@ internal static class ServerAccessChecks
                         "addresses that pg_hba.conf rejects can still connect through the proxies",
                         "PostgreSQL sees only the address of HAProxy or PgBouncer",
                         "Block those addresses in the firewall or in the proxy that clients reach first. Then silence this finding.",
-                        member.Commands.Query(ShowRules)
+                        command: null
                     )
                     .WithDetail($"reject in {row[0]}")
                 : null
@@ -66,7 +62,7 @@ internal static class ServerAccessChecks
                 .HbaTrust.Warning(
                     "pg_hba.conf admits remote clients without authentication",
                     "Replace the method trust with scram-sha-256 or cert.",
-                    member.Commands.Query(ShowRules)
+                    command: null
                 )
                 .WithDetail($"trust in {trustRules}");
         if (!usesTls)
@@ -87,7 +83,7 @@ internal static class ServerAccessChecks
             yield return FindingCatalog.RewindUnusable.Warning(
                 hasTool ? "pg_rewind needs wal_log_hints or data checksums" : "pg_rewind is not installed",
                 hasTool ? "Turn on wal_log_hints, and restart the members." : "Install it in postgresql.bin_dir.",
-                hasTool ? member.Commands.SetParameter("wal_log_hints", "on") : member.Commands.Version()
+                hasTool ? member.Commands.SetParameter("wal_log_hints", "on") : null
             );
         }
     }

@@ -19,12 +19,7 @@ public sealed class ServerChecker
         SessionChecks.WaitingCommits,
     ];
 
-    private static readonly SqlCheck[] OnEveryServer =
-    [
-        SettingChecks.ReadOnlyServer,
-        StorageChecks.Archiver,
-        StorageChecks.Slots,
-    ];
+    private static readonly SqlCheck[] OnEveryServer = [SettingChecks.ReadOnlyServer, StorageChecks.Slots];
 
     private static readonly SqlCheck[] OnStandby =
     [
@@ -62,6 +57,7 @@ public sealed class ServerChecker
 
     private readonly ServerClient _context;
     private readonly CommitProgress _commits = new();
+    private readonly ArchiveRemedy _archiveRemedy = new();
     private readonly UnarchivedCommits _unarchived;
 
     internal ServerChecker(ServerClient context)
@@ -92,7 +88,25 @@ public sealed class ServerChecker
     {
         var inRecovery = _context.Readings.Latest.InRecovery;
         var age = member.IsLeader && inRecovery is not null ? _unarchived.GetAge(_context.Clock.GetUtcNow()) : null;
-        return RunAsync(inRecovery == false ? OnPrimary : OnStandby, member with { UnarchivedFor = age });
+        var checks = inRecovery == false ? OnPrimary : OnStandby;
+        return RunAsync([_archiveRemedy.AddTo(StorageChecks.Archiver), .. checks], member with { UnarchivedFor = age });
+    }
+
+    /// <summary>Adds a remedy to each finding from the log whose error is caused by a parameter.</summary>
+    public async Task<IEnumerable<Finding>> AddRemediesAsync(IEnumerable<Finding> findings, CheckedMember member) =>
+        await Task.WhenAll(findings.Select(finding => AddRemedyAsync(finding, member)));
+
+    private async Task<Finding> AddRemedyAsync(Finding finding, CheckedMember member)
+    {
+        try
+        {
+            var traced = SettingChecks.TraceError(finding) is { } check ? await RunAsync([check], member) : [];
+            return traced.FirstOrDefault(found => found.IsFault) ?? finding;
+        }
+        catch (Exception e) when (e is NpgsqlException or TimeoutException)
+        {
+            return finding; // The log proves the fault even if the server cannot be queried.
+        }
     }
 
     /// <summary>Runs the checks for which the server reads its configuration and statistics files.</summary>
@@ -162,7 +176,7 @@ public sealed class ServerChecker
                 $"the query for {check.Kind.Id} has failed",
                 $"SQLSTATE {e.SqlState}",
                 "If this lasts, look for errors in the log.",
-                AdviceCommands.ShowAgentLog()
+                command: null
             );
             return [gap with { Question = check.Kind.Question, Detail = e.MessageText }];
         }

@@ -1,4 +1,5 @@
 using HaAgent.Model.Findings;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Connections.Sql;
 
 namespace HaAgent.Features.Health.Server;
@@ -6,6 +7,9 @@ namespace HaAgent.Features.Health.Server;
 /// <summary>Finds the limits and the sessions that keep applications, WAL replay or vacuum from working.</summary>
 internal static class SessionChecks
 {
+    private const string RollbackAdvice =
+        "Ask the transaction manager for the outcome, and use COMMIT PREPARED if it has committed. Otherwise roll the transaction back, which discards its changes.";
+
     /// <summary>The evidence, the cure and the detail for the session <c>a</c>.</summary>
     private const string SessionColumns = $"""
         format('%s, transaction age %s', a.state, COALESCE(date_trunc('second', now() - a.xact_start), '0')),
@@ -13,8 +17,9 @@ internal static class SessionChecks
         format('application "%s": %s', a.application_name, left({PostgresQueries.QueryStart}, 200))
         """;
 
-    private const string ListSessions =
-        "SELECT usename, datname, client_addr, state, count(*) FROM pg_stat_activity GROUP BY 1, 2, 3, 4";
+    /// <summary>The sessions of applications. Ending one that waits for a standby would expose its commit.</summary>
+    public const string ClientSessions =
+        $"pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid() AND wait_event IS DISTINCT FROM 'SyncRep' AND application_name NOT IN ({PostgresQueries.OwnApplicationNames})";
 
     /// <summary>The locks for which data changes wait, as opposed to queries and schema changes.</summary>
     private const string AwaitedByWrites = """
@@ -40,13 +45,18 @@ internal static class SessionChecks
 
     public static readonly SqlCheck Connections = SqlCheck.FromRows(
         FindingCatalog.ConnectionsExhausted,
-        "End the sessions that are not needed. Then reduce the applications' pools, or raise max_connections.",
+        "The command ends the sessions of that user in that state, and rolls back their transactions. Then reduce the applications' pools, or raise max_connections.",
         $"""
         SELECT used >= usable,
                format('%s connections that max_connections allows are in use',
                       CASE WHEN used >= usable THEN 'all' ELSE 'almost all' END),
                format('%s of %s; user %s has %s that are %s', used, usable, usename, sessions, state),
-               '{ListSessions}', client
+               format($$SELECT count(pg_terminate_backend(pid)) FROM {ClientSessions} $$
+                      || $$AND usename = %L AND state = %L AND state_change < now() - interval '1 s'$$, usename, state),
+               client,
+               (SELECT string_agg(pid::text, ' ') FROM {ClientSessions}
+                   AND used >= current_setting('max_connections')::int
+                   AND (usename, state) = (largest.usename, largest.state))
           FROM (SELECT usename, state, count(*) AS sessions, sum(count(*)) OVER () AS used,
                        mode() WITHIN GROUP (ORDER BY format('application "%s" on %s', application_name,
                                                             COALESCE(host(client_addr), 'this host'))) AS client
@@ -55,7 +65,12 @@ internal static class SessionChecks
                (SELECT current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
                        - COALESCE(current_setting('reserved_connections', true)::int, 0) AS usable) limits
          WHERE used >= usable * 0.95
-        """
+        """,
+        (finding, row, member) =>
+            // If the reserved connections are in use too, no statement can be run.
+            row[5] is string pids
+                ? (finding with { Command = AdviceCommands.Signal("TERM", pids) }).HideCommand(member.Commands)
+                : finding
     );
 
     public static readonly SqlCheck ConnectionLimits = SqlCheck.FromRows(
@@ -97,7 +112,7 @@ internal static class SessionChecks
     /// </remarks>
     public static readonly SqlCheck LockQueue = SqlCheck.FromRows(
         FindingCatalog.LockQueue,
-        "Let the blocking session finish, or end it, which rolls back its transaction.",
+        "Let the blocking sessions finish, or end them, which rolls back their transactions.",
         $"""
         WITH RECURSIVE waiting AS (
                  SELECT pid, wait_event, query_start FROM pg_stat_get_activity(NULL)
@@ -106,25 +121,31 @@ internal static class SessionChecks
              queue (pid) AS (
                  (SELECT pid FROM waiting ORDER BY wait_event = 'advisory', query_start LIMIT 1)
                  UNION SELECT unnest(pg_blocking_pids(pid)) FROM queue),
-             head (since, name, evidence, cure, detail) AS (
-                 SELECT COALESCE(xact_start, state_change), {PostgresQueries.SessionName}, {SessionColumns}
+             head (since, name, evidence, cure, detail, database) AS (
+                 SELECT COALESCE(xact_start, state_change), {PostgresQueries.SessionName}, {SessionColumns}, NULL
                    FROM queue JOIN pg_stat_activity a USING (pid)
                   WHERE wait_event_type IS DISTINCT FROM 'Lock'
                     AND (state_change < now() - interval '5 s' OR xact_start < now() - interval '1 min')
                     AND (xact_start IS NOT NULL OR (SELECT count(*) >= 5 FROM waiting))
                  UNION ALL
                  SELECT '-infinity', 'a prepared transaction', 'only COMMIT PREPARED or ROLLBACK PREPARED ends it',
-                        'TABLE pg_prepared_xacts', NULL
-                   FROM queue WHERE pid = 0)
+                        NULL, quote_literal(gid), x.database::text
+                   FROM pg_prepared_xacts x JOIN pg_locks own ON own.transactionid = x.transaction AND own.granted
+                   JOIN pg_locks held ON held.virtualtransaction = own.virtualtransaction AND held.pid IS NULL
+                   JOIN pg_locks wanted ON NOT wanted.granted AND wanted.pid IN (TABLE queue)
+                    AND (wanted.database, wanted.relation, wanted.transactionid, wanted.objid)
+                        IS NOT DISTINCT FROM (held.database, held.relation, held.transactionid, held.objid)
+                  WHERE 0 IN (TABLE queue))
         SELECT (SELECT count(*) >= 5 FROM waiting WHERE wait_event <> 'advisory')
                OR EXISTS (SELECT FROM waiting WHERE wait_event = 'relation' AND query_start < now() - interval '30 s'
                                                 AND pid IN (SELECT pid FROM {AwaitedByWrites})),
                format('%s holds a lock that blocks other sessions', name),
                (SELECT format('%s; %s waiting, lock type %s', evidence, count(*), string_agg(DISTINCT wait_event, ', '))
                   FROM waiting),
-               cure, detail
-          FROM head WHERE since < now() - interval '10 s' ORDER BY since LIMIT 1
-        """
+               string_agg(cure, '; ') OVER (), detail, database, min(detail) OVER same = max(detail) OVER same
+          FROM head WHERE since < now() - interval '10 s' WINDOW same AS (PARTITION BY name) ORDER BY since LIMIT 1
+        """,
+        AdviseRollback
     );
 
     /// <remarks>The start of the wait is unknown, and a single long statement may just have begun to commit.</remarks>
@@ -135,17 +156,22 @@ internal static class SessionChecks
         SELECT true, 'commits wait for a synchronous standby',
                format('%s waiting for up to %s; synchronous_standby_names is %L', count(*),
                       date_trunc('second', now() - min(query_start)), current_setting('synchronous_standby_names')),
-               'SELECT application_name, state, sync_state, flush_lag, replay_lag FROM pg_stat_replication'
+               NULL, (SELECT string_agg(format('%s is %s and %s', application_name, state, sync_state), ', ')
+                        FROM pg_stat_replication),
+               current_setting('synchronous_standby_names'),
+               (SELECT sourcefile FROM pg_settings WHERE name = 'synchronous_standby_names'
+                   AND NOT EXISTS (SELECT FROM pg_stat_replication WHERE sync_priority > 0))
           FROM pg_stat_get_activity(NULL) WHERE wait_event = 'SyncRep' AND query_start < now() - interval '5 s'
         HAVING count(*) > 1 OR (count(*) = 1 AND NOT EXISTS (
                    SELECT FROM pg_stat_get_wal_senders()
                     WHERE sync_state IN ('sync', 'quorum') AND reply_time > now() - interval '2 s'))
-        """
+        """,
+        AdviseOnStandbyNames
     );
 
     public static readonly SqlCheck BlockedReplay = SqlCheck.FromRows(
         FindingCatalog.ReplayBlocked,
-        "End the session. To limit such delays, lower max_standby_streaming_delay.",
+        "End the session, whose query then fails. To limit such delays, lower max_standby_streaming_delay.",
         $"""
         SELECT false, format('a query of %s blocks WAL replay', {PostgresQueries.SessionName}), {SessionColumns}
           FROM (SELECT a.* {PostgresQueries.FromReplayBlockers} LIMIT 1) a
@@ -158,8 +184,7 @@ internal static class SessionChecks
         "Wait. This is normal after a restart of a delayed replica.",
         """
         SELECT false, 'the delayed replica streams again only when it has replayed its local WAL',
-               'recovery_min_apply_delay is ' || current_setting('recovery_min_apply_delay'),
-               'SELECT pg_last_xact_replay_timestamp()'
+               'recovery_min_apply_delay is ' || current_setting('recovery_min_apply_delay'), NULL
           FROM pg_stat_get_activity(NULL)
         HAVING bool_or(wait_event = 'RecoveryApplyDelay') AND NOT bool_or(backend_type = 'walreceiver')
            AND current_setting('primary_conninfo') <> ''
@@ -169,7 +194,7 @@ internal static class SessionChecks
     /// <remarks>The first connection of a parallel pg_dump is idle for as long as the dump takes.</remarks>
     public static readonly SqlCheck IdleTransaction = SqlCheck.FromRows(
         FindingCatalog.IdleTransaction,
-        "End the session, and set idle_in_transaction_session_timeout.",
+        "End the session, which rolls back its transaction. Then set idle_in_transaction_session_timeout.",
         $"""
         SELECT false, format('%s has left a transaction open, which holds back vacuum', {PostgresQueries.SessionName}),
                {SessionColumns}
@@ -182,29 +207,77 @@ internal static class SessionChecks
 
     public static readonly SqlCheck PreparedTransactions = SqlCheck.FromRows(
         FindingCatalog.PreparedTransaction,
-        "Ask its transaction manager for the outcome. Then run COMMIT PREPARED or ROLLBACK PREPARED in its database.",
+        RollbackAdvice,
         """
         SELECT false, format('a prepared transaction in the database %s keeps its locks and delays vacuum', database),
                format('user %s, age %s', owner, date_trunc('second', now() - prepared)),
-               'TABLE pg_prepared_xacts', quote_literal(gid)
+               NULL, quote_literal(gid), database::text, true
           FROM pg_prepared_xacts WHERE prepared < now() - interval '1 min' ORDER BY prepared LIMIT 1
-        """
+        """,
+        AdviseRollback
     );
 
     public static readonly SqlCheck XminHorizon = SqlCheck.FromRows(
         FindingCatalog.XminHorizon,
-        "End the old transaction, which may run on a standby with hot_standby_feedback, or drop an abandoned slot.",
+        "End the session, which rolls back its transaction. With hot_standby_feedback, it may run on a standby.",
         $"""
         SELECT false, format('%s keeps vacuum from removing dead rows', holder),
-               format('its xmin is %s transactions old', xids), next_step
+               format('its xmin is %s transactions old', xids), cure, NULL, slot, active
           FROM (SELECT {PostgresQueries.SessionName}, GREATEST(age(backend_xid), age(backend_xmin)),
-                       'SELECT * FROM pg_stat_activity WHERE pid = ' || pid, xact_start
+                       CASE backend_type WHEN 'client backend' THEN format('SELECT pg_terminate_backend(%s)', pid) END,
+                       xact_start, NULL, NULL
                   FROM pg_stat_activity a WHERE pid <> pg_backend_pid() AND query !~* '^(auto)?vacuum'
                 UNION ALL
                 SELECT 'the slot ' || slot_name, GREATEST(age(xmin), age(catalog_xmin)),
-                       'TABLE pg_replication_slots', NULL
-                  FROM pg_replication_slots) holders (holder, xids, next_step, since)
+                       NULL, NULL, slot_name::text, active
+                  FROM pg_replication_slots) holders (holder, xids, cure, since, slot, active)
          WHERE xids > current_setting('autovacuum_freeze_max_age')::int / 4 ORDER BY xids DESC, since LIMIT 1
-        """
+        """,
+        AdviseOnSlot
     );
+
+    private static Finding AdviseOnSlot(Finding finding, object?[] row, CheckedMember member)
+    {
+        if (row[5] is not string slot)
+        {
+            return finding;
+        }
+
+        var (advice, command) = StorageChecks.AdviseOnSlot(slot, isActive: row[6] is true, member);
+        return finding.WithRemedy(advice, command);
+    }
+
+    /// <remarks>The detail is the quoted identifier of the prepared transaction, which a client has chosen.</remarks>
+    private static Finding AdviseRollback(Finding finding, object?[] row, CheckedMember member)
+    {
+        if (row[5] is not string database)
+        {
+            return finding;
+        }
+
+        var isOnlySuspect = row[6] is true;
+        var command = member.Commands.QueryIn(database, $"ROLLBACK PREPARED {finding.Detail}");
+        return isOnlySuspect
+            ? finding.WithRemedy(RollbackAdvice, command).HideCommand(member.Commands)
+            : finding.WithRemedy(RollbackAdvice, command: null);
+    }
+
+    /// <summary>Advises giving up synchronous commits only if no member could confirm them.</summary>
+    private static Finding AdviseOnStandbyNames(Finding finding, object?[] row, CheckedMember member)
+    {
+        const string Parameter = "synchronous_standby_names";
+        var names = $"{row[5]}".Split([' ', ',', '(', ')', '"'], StringSplitOptions.RemoveEmptyEntries);
+        var mayNameMember = names.Any(name =>
+            name == "*" || member.MemberSlots.Contains(new NodeName(name).ToSlotName())
+        );
+        if (mayNameMember || member.IsSyncModeOn || row[6] is not string file)
+        {
+            return finding;
+        }
+
+        return finding.WithRemedy(
+            "The setting names no member. Start that standby if it exists. Otherwise remove the setting, after which a failover can lose the latest commits.",
+            SettingChecks.Undo(member, Parameter, file).Command
+        );
+    }
 }

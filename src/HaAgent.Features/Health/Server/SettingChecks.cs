@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using HaAgent.Model.Findings;
 using HaAgent.Postgres.Connections.Sql;
 
@@ -7,13 +8,33 @@ namespace HaAgent.Features.Health.Server;
 internal static class SettingChecks
 {
     private const string ReadOnly = "default_transaction_read_only";
-    private const string AutoConf = "/postgresql.auto.conf";
+    public const string AutoConf = "/postgresql.auto.conf";
     private const string TruePattern = "'^(on|t|y|1)'";
 
     /// <summary>The assignment <c>f</c> of each parameter that the next start would use.</summary>
     private const string FileSettings = """
         (SELECT DISTINCT ON (1) lower(name) AS name, setting, sourcefile FROM pg_file_settings ORDER BY 1, seqno DESC) f
         """;
+
+    /// <summary>Each default <c>item</c> of a role or a database, its target for ALTER, and its sessions.</summary>
+    private const string Defaults = """
+        pg_db_role_setting CROSS JOIN unnest(setconfig) AS item
+        LEFT JOIN pg_authid r ON r.oid = setrole LEFT JOIN pg_database d ON d.oid = setdatabase,
+        COALESCE(NULLIF(concat_ws(' IN ', 'ROLE ' || quote_ident(rolname), 'DATABASE ' || quote_ident(datname)), ''),
+                 'ROLE ALL') AS target,
+        concat(' AND usename = ' || quote_literal(rolname), ' AND datname = ' || quote_literal(datname)) AS sessions
+        """;
+
+    private const string ResetAdvice =
+        "Reset the setting, unless it is intended. The command also ends the sessions to which it applies, and rolls back their transactions.";
+
+    /// <summary>The phrases of the errors that a parameter causes.</summary>
+    private static readonly (string Phrase, string Parameter)[] Limits =
+    [
+        ("due to statement timeout", "statement_timeout"),
+        ("due to lock timeout", "lock_timeout"),
+        ("temporary file size exceeds", "temp_file_limit"),
+    ];
 
     /// <remarks>Reading <c>pg_settings</c> is slow, so the first condition avoids it on a healthy server.</remarks>
     public static readonly SqlCheck ReadOnlyServer = new(
@@ -36,16 +57,15 @@ internal static class SettingChecks
     public static readonly SqlCheck ReadOnlyDefaults = new(
         FindingCatalog.ReadOnly,
         $"""
-        SELECT quote_ident(rolname), quote_ident(datname),
+        SELECT target, sessions,
                setrole = 0 AND (setdatabase = 0 OR NOT EXISTS (
                    SELECT FROM pg_database WHERE oid <> setdatabase AND datname <> 'postgres' AND NOT datistemplate))
-          FROM pg_db_role_setting CROSS JOIN unnest(setconfig) AS item
-          LEFT JOIN pg_authid r ON r.oid = setrole LEFT JOIN pg_database d ON d.oid = setdatabase
+          FROM {Defaults}
          WHERE substring(item FROM '^{ReadOnly}=(.*)') ~* {TruePattern}
            AND rolcanlogin IS NOT FALSE AND datistemplate IS NOT TRUE
          ORDER BY 3 DESC, setrole <> 0, 1, 2
         """,
-        (row, member) => JudgeReadOnlyDefault((string?)row[0], (string?)row[1], affectsAll: row[2] is true, member)
+        (row, member) => JudgeReadOnlyDefault($"{row[0]}", $"{row[1]}", affectsAll: row[2] is true, member)
     );
 
     public static readonly SqlCheck UnreadLog = new(
@@ -74,18 +94,20 @@ internal static class SettingChecks
     /// </remarks>
     public static readonly SqlCheck FileErrors = SqlCheck.FromRows(
         FindingCatalog.ConfigFileError,
-        "Correct the line, or the agent's setting from which it was written, and reload. Do not restart before that.",
+        "Correct the line before any restart. The command turns it into a comment, and loads the other lines.",
         """
         SELECT false, format('%s has an error, so PostgreSQL would not start again',
                              COALESCE(substring(file FROM '[^/]*$'), 'postgresql.conf')),
-               'line ' || line, format('SELECT * FROM %s WHERE error IS NOT NULL', source), error
-          FROM (SELECT sourcefile, sourceline, 'pg_file_settings', concat_ws(': ', name, error) FROM pg_file_settings f
+               'line ' || line, NULL, error, file, line::int8,
+               file = current_setting('config_file'), file = current_setting('hba_file')
+          FROM (SELECT sourcefile, sourceline, concat_ws(': ', name, error) FROM pg_file_settings f
                  WHERE error !~ 'without restarting'
                    AND (SELECT pending_restart FROM pg_settings s WHERE lower(s.name) = lower(f.name)) IS NOT TRUE
                 UNION ALL
-                SELECT COALESCE(to_json(r)->>'file_name', 'pg_hba.conf'), line_number, 'pg_hba_file_rules', error
-                  FROM pg_hba_file_rules r WHERE type IS NULL) errors (file, line, source, error)
-        """
+                SELECT COALESCE(to_json(r)->>'file_name', current_setting('hba_file')), line_number, error
+                  FROM pg_hba_file_rules r WHERE type IS NULL) errors (file, line, error)
+        """,
+        AdviseOnLine
     );
 
     public static readonly SqlCheck Libraries = new(
@@ -165,28 +187,88 @@ internal static class SettingChecks
                 )
     );
 
+    private static Finding AdviseOnLine(Finding finding, object?[] row, CheckedMember member)
+    {
+        // The agent would undo an edit of a file that it generates.
+        var (isMainFile, isHbaFile) = (row[7] is true, row[8] is true);
+        if (isMainFile || (isHbaFile && member.Configuration.GetHbaLines(member.IsLeader) is not null))
+        {
+            var name = $"{finding.Detail}".Split(':')[0];
+            return finding.WithRemedy(
+                "Before any restart, correct or remove the agent's setting from which the line was written.",
+                member.Configuration.IsDynamicParameter(name)
+                    ? member.Commands.SetParameter(name, "null")
+                    : member.Commands.EditConfig()
+            );
+        }
+
+        return row[5] is string file && row[6] is long line
+            ? finding with
+            {
+                Command = member.Commands.CommentOut(file, $"{line}"),
+            }
+            : finding;
+    }
+
     private static bool IsOnlyForReplicas(CheckedMember member, string name) =>
         (!member.IsLeader || member.IsInStandbyCluster)
         && member.Parameters.GetValueOrDefault(name)
             != member.Configuration.GetParameters(isPrimary: true).GetValueOrDefault(name);
 
-    /// <param name="role">Quoted for SQL, like <paramref name="database"/>. Null stands for all.</param>
-    private static Finding JudgeReadOnlyDefault(string? role, string? database, bool affectsAll, CheckedMember member)
+    /// <summary>Returns a check that finds the limit behind a logged error; null for other errors.</summary>
+    /// <remarks>The log does not identify the session, so the check chooses the lowest limit.</remarks>
+    public static SqlCheck? TraceError(Finding finding)
     {
-        var target = (role, database) switch
+        var (_, name) = Array.Find(Limits, limit =>
+            $"{finding.Detail}".Contains(limit.Phrase, StringComparison.Ordinal)
+        );
+        if (name is null || finding.Kind != FindingCatalog.QueriesFailing)
         {
-            (_, null) => $"ROLE {role ?? "ALL"}",
-            (null, _) => $"DATABASE {database}",
-            _ => $"ROLE {role} IN DATABASE {database}",
-        };
+            return null;
+        }
 
+        var size =
+            name == "temp_file_limit"
+                ? "pg_size_bytes(regexp_replace(value, '[0-9]$', '\\&kB'))"
+                : "regexp_replace(value, '[0-9]$', '\\&ms')::interval";
+        var sql = $"""
+            SELECT * FROM (SELECT split_part(item, '=', 2), target, sessions FROM {Defaults}
+                            WHERE item ~ '^{name}=' AND NOT pg_is_in_recovery()
+                           UNION ALL
+                           SELECT setting, sourcefile, NULL FROM {FileSettings} WHERE name = '{name}') limits (value)
+             WHERE value ~ '^[1-9]' ORDER BY {size} LIMIT 1
+            """;
+        return new(finding.Kind, sql, (row, member) =>
+        {
+            var (origin, advice, command) = row[2] is string sessions
+                ? ($"for {row[1]}", ResetAdvice, ResetDefault(member, name, $"{row[1]}", sessions))
+                : Undo(member, name, $"{row[1]}");
+            return finding.WithRemedy(advice, command) with
+            {
+                Evidence = $"{name} is {row[0]}, set {origin}; {finding.Evidence}",
+            };
+        });
+    }
+
+    /// <remarks>An open session keeps its defaults, and a pooler keeps its sessions open.</remarks>
+    private static string ResetDefault(CheckedMember member, string name, string target, string sessions) =>
+        member.Commands.Query(
+            $"{LiftOwnTimeout(name)}BEGIN READ WRITE; ALTER {target} RESET {name}; COMMIT; SELECT count(pg_terminate_backend(pid)) FROM {SessionChecks.ClientSessions}{sessions}"
+        );
+
+    /// <summary>Keeps a timeout from canceling the statement that removes it.</summary>
+    private static string LiftOwnTimeout(string name) =>
+        name == "statement_timeout" ? "BEGIN; SET statement_timeout = 0; COMMIT; " : "";
+
+    private static Finding JudgeReadOnlyDefault(string target, string sessions, bool affectsAll, CheckedMember member)
+    {
         // A role for reports, or one of several databases, is often read-only on purpose.
         return (affectsAll ? FindingCatalog.ReadOnly : FindingCatalog.ReadOnlyDefault).Create(
             affectsAll ? Severity.Critical : Severity.Warning,
             $"{ReadOnly} is on for {target}",
             evidence: null,
-            "Reset it unless it is intended. Open sessions must then reconnect; in PgBouncer, run RECONNECT.",
-            member.Commands.Query($"BEGIN READ WRITE; ALTER {target} RESET {ReadOnly}; COMMIT")
+            ResetAdvice,
+            ResetDefault(member, ReadOnly, target, sessions)
         );
     }
 
@@ -212,7 +294,7 @@ internal static class SettingChecks
     ) =>
         Report(FindingCatalog.LibraryMissing, $"{missing} in {name} is not installed", member, name, file, others) with
         {
-            Advice = "Install the library, or correct or remove its name where it is set.",
+            Advice = "Install the library, or correct its name. Otherwise remove the name where it is set.",
         };
 
     /// <summary>Returns a warning whose command corrects a parameter where it was set.</summary>
@@ -226,6 +308,18 @@ internal static class SettingChecks
         string? value = null
     )
     {
+        var (origin, advice, command) = Undo(member, name, file, value);
+        return kind.Warning(cause, $"set {origin}", advice, command);
+    }
+
+    /// <summary>Returns where a parameter was set, and how to remove it there or to give it another value.</summary>
+    public static (string Origin, string Advice, string Command) Undo(
+        CheckedMember member,
+        string name,
+        string file,
+        string? value = null
+    )
+    {
         const string Advice = "Undo the setting, unless it is intended.";
         var isAutoConf = file.EndsWith(AutoConf, StringComparison.Ordinal);
         if (isAutoConf && !member.IsDown)
@@ -233,22 +327,35 @@ internal static class SettingChecks
             var change = value is null
                 ? $"RESET {name}"
                 : $"SET {name} = {string.Join(", ", value.Split(',').Select(PostgresQueries.QuoteIdentifier))}";
-            var command = member.Commands.Query($"ALTER SYSTEM {change}; SELECT pg_reload_conf()");
-            return kind.Warning(cause, "set by ALTER SYSTEM", Advice, command);
+            var command = member.Commands.Query(
+                $"{LiftOwnTimeout(name)}ALTER SYSTEM {change}; SELECT pg_reload_conf()"
+            );
+            return ("by ALTER SYSTEM", Advice, command);
         }
 
         if (!isAutoConf && member.Configuration.IsDynamicParameter(name))
         {
             var command = member.Commands.SetParameter(name, value ?? "null");
-            return kind.Warning(cause, "set in the dynamic configuration", Advice, command);
+            return ("in the dynamic configuration", Advice, command);
         }
 
-        var isFromAgent = member.Parameters.ContainsKey(name) || member.Configuration.RecoveryConf.ContainsKey(name);
-        return kind.Warning(
-            cause,
-            $"set in {(isFromAgent && !isAutoConf ? "the agent's configuration" : Path.GetFileName(file))}",
-            "Correct the setting there, unless it is intended. Then reload the member.",
-            member.Commands.Reload()
-        );
+        var isForRecovery = !isAutoConf && member.Configuration.RecoveryConf.ContainsKey(name);
+        if (isForRecovery && !IsSetLocally("recovery_conf") && !IsSetLocally("parameters"))
+        {
+            return ("in the dynamic configuration", Advice, member.Commands.UnsetRecoveryParameter(name));
+        }
+
+        var isFromAgent = isForRecovery || (!isAutoConf && member.Parameters.ContainsKey(name));
+        var origin = isFromAgent ? "in the agent's configuration" : $"in {Path.GetFileName(file)}";
+        return isFromAgent || value is not null || file.Length == 0
+            ? (
+                origin,
+                "Correct the setting there, unless it is intended. Then reload the member.",
+                member.Commands.Reload()
+            )
+            : (origin, Advice, member.Commands.CommentOut(file, $@"/^\s*{name}\b/I"));
+
+        bool IsSetLocally(string section) =>
+            (member.Configuration.Local.Section[section] as JsonObject)?[name] is not null;
     }
 }

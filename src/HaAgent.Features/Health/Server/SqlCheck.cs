@@ -18,15 +18,22 @@ internal sealed record SqlCheck(
 
     /// <summary>Creates a check whose rows are findings.</summary>
     /// <param name="sql">
-    /// Returns whether the finding is critical, its cause, its evidence, the statement to advise, and optionally its
-    /// detail.
+    /// Returns whether the finding is critical, its cause, its evidence, the statement that ends it or null, and
+    /// optionally its detail. Further columns are for <paramref name="refine"/>.
     /// </param>
-    public static SqlCheck FromRows(FindingKind kind, string advice, string sql) => new(kind, sql, (row, member) =>
+    /// <param name="refine">Adds a remedy that is not a plain statement.</param>
+    public static SqlCheck FromRows(
+        FindingKind kind,
+        string advice,
+        string sql,
+        Func<Finding, object?[], CheckedMember, Finding>? refine = null
+    ) => new(kind, sql, (row, member) =>
         {
             var severity = row[0] is true ? Severity.Critical : Severity.Warning;
-            var command = member.Commands.Query($"{row[3]}");
+            var command = row[3] is string statement ? member.Commands.Query(statement) : null;
             var finding = kind.Create(severity, $"{row[1]}", (string?)row[2], advice, command);
-            return finding.WithDetail((string?)row.ElementAtOrDefault(4));
+            finding = finding.WithDetail((string?)row.ElementAtOrDefault(4));
+            return refine?.Invoke(finding, row, member) ?? finding;
         });
 }
 
@@ -55,6 +62,18 @@ public sealed record CheckedMember(AdviceCommands Commands, PostgresEffectiveCon
     internal bool HasRewindTool { get; init; }
 
     public IEnumerable<Member> Members { get; init; } = [];
+
+    /// <summary>Whether the agent manages <c>synchronous_standby_names</c>.</summary>
+    public bool IsSyncModeOn { get; init; }
+
+    /// <summary>The slots of the members, including those that have recently left.</summary>
+    public IEnumerable<string> MemberSlots { get; init; } = [];
+
+    /// <summary>The slots that the dynamic configuration lists.</summary>
+    public IEnumerable<string> PermanentSlots { get; init; } = [];
+
+    /// <inheritdoc cref="LogClassifier.ArchiveError"/>
+    public string? ArchiveError { get; init; }
 
     /// <summary>The parameters for which the agent itself reports a pending restart.</summary>
     public IEnumerable<string> PendingRestart { get; init; } = [];

@@ -28,7 +28,9 @@ internal static partial class StorageChecks
                date_part('epoch', clock_timestamp() - last_archived_time),
                EXISTS (SELECT FROM pg_stat_get_activity(NULL) WHERE backend_type = 'walsender'
                           AND application_name IN ('pg_receivewal', 'barman_receive_wal')),
-               current_setting('archive_timeout') <> '0'
+               current_setting('archive_timeout') <> '0',
+               (SELECT sourcefile FROM pg_settings WHERE name = 'archive_command'),
+               last_archived_time > pg_conf_load_time()
           FROM pg_stat_archiver,
                (SELECT count(*) AS files, min(modification) AS oldest
                   FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready') w
@@ -55,17 +57,20 @@ internal static partial class StorageChecks
 
     public static readonly SqlCheck ReplicationLimits = SqlCheck.FromRows(
         FindingCatalog.ReplicationLimit,
-        "Remove the consumers that are not needed, or raise the parameter and restart the members.",
+        "Remove the consumers that are not needed, or raise the parameter, which takes effect with haagentctl rollout.",
         """
         SELECT false, format('%s is reached, so a further replica or base backup would be refused', name),
-               format('%s of %s', used, current_setting(name)), next_step
-          FROM (SELECT 'max_wal_senders', count(*), 'TABLE pg_stat_replication'
-                  FROM pg_stat_get_wal_senders() WHERE state <> 'startup'
+               format('%s of %s', used, current_setting(name)), NULL, consumers, name, used + 10
+          FROM (SELECT 'max_wal_senders', count(*), string_agg(format('%s (process %s)', application_name, pid), ', ')
+                  FROM pg_stat_replication WHERE state <> 'startup'
                 UNION ALL
-                SELECT 'max_replication_slots', count(*), 'TABLE pg_replication_slots' FROM pg_get_replication_slots()
-               ) limits (name, used, next_step)
+                SELECT 'max_replication_slots', count(*),
+                       'inactive: ' || string_agg(slot_name, ', ') FILTER (WHERE NOT active)
+                  FROM pg_get_replication_slots()
+               ) limits (name, used, consumers)
          WHERE used >= current_setting(name)::int
-        """
+        """,
+        (finding, row, member) => finding with { Command = member.Commands.SetParameter($"{row[5]}", $"{row[6]}") }
     );
 
     /// <remarks>PostgreSQL refuses writes three million IDs before 2^31. Vacuum ignores an invalid database.</remarks>
@@ -75,25 +80,57 @@ internal static partial class StorageChecks
         """
         SELECT ids > 2144000000, format('vacuum does not keep the database %s from %s ID wraparound', datname, kind),
                format('age %s; writes stop at 2.1 billion', ids),
-               'SELECT datname, age(datfrozenxid), mxid_age(datminmxid) FROM pg_database'
+               NULL, NULL, CASE WHEN datallowconn THEN datname::text END
           FROM pg_database, LATERAL (VALUES
                    ('transaction', age(datfrozenxid), 'autovacuum_freeze_max_age'),
                    ('multixact', mxid_age(datminmxid), 'autovacuum_multixact_freeze_max_age')) ages (kind, ids, setting)
          WHERE ids > LEAST(3 * current_setting(setting)::int8, 1600000000) AND datconnlimit <> -2
          ORDER BY ids DESC LIMIT 1
-        """
+        """,
+        (finding, row, member) =>
+            row[5] is string database ? finding with { Command = member.Commands.QueryIn(database, "VACUUM") } : finding
     );
 
     public static readonly SqlCheck Checksums = SqlCheck.FromRows(
         FindingCatalog.ChecksumFailure,
-        "Check the disk. If another member is intact, make it the leader, and then reinitialize this one.",
+        "Check the disk. If another member is intact, make it the leader, and then reinitialize this one, which discards its data.",
         """
         SELECT true, format('a data page of the database %s is corrupt', COALESCE(datname, 'cluster')),
-               format('%s checksum failures', checksum_failures),
-               'SELECT datname, checksum_failures, checksum_last_failure FROM pg_stat_database'
+               format('%s checksum failures', checksum_failures), NULL
           FROM pg_stat_database WHERE checksum_last_failure > now() - interval '1 day'
-        """
+        """,
+        (finding, _, member) =>
+            finding with
+            {
+                Command = member.IsLeader ? member.Commands.Switchover() : member.Commands.Reinit(fromLeader: true),
+            }
     );
+
+    /// <summary>Returns whether a value of <c>archive_command</c> is neither empty nor a placeholder.</summary>
+    public static bool ArchivesWal(string? command) =>
+        command is not (null or "" or "(disabled)") && !NoOpCommand().IsMatch(command);
+
+    /// <summary>Returns the advice for a slot that holds back WAL or vacuum. Only an unused slot is dropped.</summary>
+    public static (string Advice, string? Command) AdviseOnSlot(string name, bool isActive, CheckedMember member)
+    {
+        if (isActive || !member.IsLeader || member.MemberSlots.Contains(name))
+        {
+            return ("Let the slot's consumer catch up, or reinitialize it if the slot is lost.", null);
+        }
+
+        if (member.PermanentSlots.Contains(name))
+        {
+            return (
+                "Start the slot's consumer. Only if it is gone for good, remove the slot from the configuration, so that it can be dropped with its unread changes.",
+                member.Commands.SetSetting($"slots.{name}", "null")
+            );
+        }
+
+        return (
+            "Start the slot's consumer. Only if it is gone for good or the slot is lost, drop the slot, which discards the changes that it has not read.",
+            member.Commands.Query($"SELECT pg_drop_replication_slot('{name}'); CHECKPOINT")
+        );
+    }
 
     private static Finding? JudgeMissingArchive(bool hasNoOpCommand, bool hasReceiver, CheckedMember member) =>
         member switch
@@ -165,7 +202,7 @@ internal static partial class StorageChecks
             cause,
             $"WAL files waiting: {waitingFiles}; {progress}",
             "Fix archive_command or its destination. Until then, pg_wal grows; never delete files in it.",
-            member.Commands.Query("SHOW archive_command")
+            command: null
         );
 
         static (FindingKind, Severity, string) Failure(string text) =>
@@ -174,16 +211,15 @@ internal static partial class StorageChecks
 
     private static Finding? JudgeSlot(object?[] row, CheckedMember member)
     {
-        const string Advice = "Let the slot's consumer catch up, drop the slot, or set max_slot_wal_keep_size.";
         var (name, type, isActive, isLost) = ($"{row[0]}", row[1], row[2] is true, row[3] is true);
         var (retained, maxWalBytes, inRecovery) = ((long)row[4]!, (long)row[5]!, row[6] is true);
         var owner = member.Members.FirstOrDefault(other => other.Name.ToSlotName() == name);
         var slot = $"the {(isActive ? "active" : "inactive")} {type} slot {name}";
-        var command = member.Commands.Query("TABLE pg_replication_slots");
+        var (advice, command) = AdviseOnSlot(name, isActive, member);
         if (name == member.OversizedSlot)
         {
             var cause = $"{slot} retains more WAL than there is free disk space";
-            return FindingCatalog.SlotFillsDisk.Critical(cause, FormatBytes(retained), Advice, command);
+            return FindingCatalog.SlotFillsDisk.Critical(cause, FormatBytes(retained), advice, command);
         }
 
         // The agent advances the slots on standbys and those of cascading members once per HA cycle. They are inactive,
@@ -198,10 +234,10 @@ internal static partial class StorageChecks
         var finding = isLost
             ? FindingCatalog.SlotLost.Warning(
                 $"the {type} slot {name} has lost WAL that its consumer needs",
-                "Drop the slot, reinitialize its consumer, and consider a higher max_slot_wal_keep_size.",
+                advice,
                 command
             )
-            : FindingCatalog.SlotRetainsWal.Warning($"{slot} retains WAL", FormatBytes(retained), Advice, command);
+            : FindingCatalog.SlotRetainsWal.Warning($"{slot} retains WAL", FormatBytes(retained), advice, command);
 
         // A member whose key has expired is known only by the name of its slot.
         return finding with

@@ -57,7 +57,7 @@ internal sealed class HaProxyFindings(RuntimeApiClient client, Member self, Memb
         catch (IOException e)
         {
             const string Advice = "Start HAProxy, or correct its admin socket or haagent.haproxy.sockets.";
-            var command = AdviceCommands.ShowHaProxyStatus();
+            var command = AdviceCommands.StartUnit("haproxy");
             return
             [
                 FindingCatalog.HaProxyUnreachable.Warning($"{_name} cannot be queried", e.Message, Advice, command) with
@@ -104,7 +104,7 @@ internal sealed class HaProxyFindings(RuntimeApiClient client, Member self, Memb
                 $"{_name} sends writes to a server that is not the leader",
                 wrong.Describe(),
                 $"Give each server of this backend an HTTP check of {backend.Check.Target} on its own REST API port.",
-                Run($"show servers state {backend.Name}")
+                command: null
             );
         }
     }
@@ -121,7 +121,7 @@ internal sealed class HaProxyFindings(RuntimeApiClient client, Member self, Memb
                 $"the leader fails the health check of {_name}",
                 server.Describe(),
                 $"The check must request {check.Target} from the REST API. Check its address, check-ssl and the firewall.",
-                Run($"show servers state {server.Proxy}")
+                command: null
             );
 
     /// <summary>HAProxy does not show the backend of a frontend, so any TCP frontend may be in use.</summary>
@@ -129,14 +129,15 @@ internal sealed class HaProxyFindings(RuntimeApiClient client, Member self, Memb
     {
         var check = backends.FirstOrDefault(backend => backend.Name == row.Proxy)?.Check;
         var severity = check is { SelectsLeader: true } ? Severity.Critical : Severity.Warning;
+        var target = row.IsServer ? $"server {row.Proxy}/{row.Name}" : $"frontend {row.Proxy}";
         return check is null && !row.IsTcpFrontend
             ? null
             : FindingCatalog.HaProxyFull.Create(
                 severity,
                 $"{_name} has reached maxconn for {row.Proxy}/{row.Name}, so new clients wait",
                 $"{row.Sessions} sessions",
-                "Close unused connections, or raise maxconn in haproxy.cfg.",
-                Run("show sess")
+                "The command doubles the limit until HAProxy is reloaded. Then close unused connections, or raise maxconn in haproxy.cfg.",
+                Run($"set maxconn {target} {row.Sessions * 2}")
             );
     }
 
@@ -144,7 +145,7 @@ internal sealed class HaProxyFindings(RuntimeApiClient client, Member self, Memb
         FindingCatalog.HaProxyPushIneffective.Warning(
             $"a push to {_name} has no effect: {problem}",
             "Until this is corrected, HAProxy notices a new leader only through its own checks.",
-            Run("show servers state")
+            command: null
         );
 
     private string Run(string command) => AdviceCommands.RunInHaProxy(client.Address.ToString(), command);

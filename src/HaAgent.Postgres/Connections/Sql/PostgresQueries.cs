@@ -12,7 +12,8 @@ internal static class PostgresQueries
     public const string PostmasterStartEpoch =
         "SELECT pg_catalog.date_part('epoch', pg_catalog.pg_postmaster_start_time())::pg_catalog.int8";
 
-    private const string OwnApplicationNames =
+    /// <summary>The application names of the agent's sessions, as a list of literals.</summary>
+    public const string OwnApplicationNames =
         $"'{PostgresConnections.ApplicationName}', '{PostgresConnections.ProbeApplicationName}', "
         + $"'{PostgresConnections.RoutineApplicationName}'";
 
