@@ -146,7 +146,6 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _logger = log.CreateLogger("HaAgent.Host");
         _identity = CreateIdentity();
         Status = new ServiceStatus(SdNotify.FromEnvironment(), Clock, _logger);
-        ThreadPoolMinimum.Raise();
         var seed = Environment.TickCount ^ Environment.ProcessId;
         _random = new Random(seed);
         _settings.Listener = this;

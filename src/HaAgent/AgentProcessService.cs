@@ -91,9 +91,10 @@ internal sealed class AgentProcessService(
 
     private async Task<int> RunUntilStoppedAsync()
     {
-        // The handlers run on the signal thread, so that a starved thread pool cannot delay the handover of a primary.
+        // The handlers run on the main thread, so that a starved thread pool cannot delay the handover of a primary.
         using var stop = lifetime.ApplicationStopping.Register(agent.Stop);
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, OnInterrupt);
+        signals.SetStopHandler(lifetime.StopApplication);
         signals.Reload.SetHandler(agent.Reload);
         signals.RestartInPlace.SetHandler(agent.RestartInPlace);
         await using var memoryRelease = new Timer(static _ => ProcessResources.ReleaseMemory());
@@ -104,6 +105,7 @@ internal sealed class AgentProcessService(
         }
         finally
         {
+            signals.SetStopHandler(null);
             signals.Reload.SetHandler(null);
             signals.RestartInPlace.SetHandler(null);
         }

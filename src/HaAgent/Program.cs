@@ -69,7 +69,7 @@ internal static class Program
                 AgentArguments.AgentCommand.Generate or AgentArguments.AgentCommand.GenerateSample =>
                     await GenerateCommand.RunAsync(arguments),
                 AgentArguments.AgentCommand.ShowTuning => ShowTuningCommand.Run(arguments),
-                _ => await RunAgentAsync(arguments),
+                _ => RunAgent(arguments),
             };
         }
         catch (ConfigurationException e)
@@ -120,10 +120,18 @@ internal static class Program
     }
 
     /// <summary>Runs the agent until it exits. <see cref="AgentComposition"/> describes its components.</summary>
-    private static async Task<int> RunAgentAsync(AgentArguments arguments)
+    private static int RunAgent(AgentArguments arguments)
     {
         using var signals = new OperatorSignals();
         InheritedChildren.ReapInBackground();
+        RuntimeThreads.Start();
+        var agent = RunAgentAsync(arguments, signals);
+        signals.ReceiveStopSignalsUntil(agent);
+        return agent.GetAwaiter().GetResult();
+    }
+
+    private static async Task<int> RunAgentAsync(AgentArguments arguments, OperatorSignals signals)
+    {
         var (options, notices) = await LoadOptionsAsync(arguments);
         using var log = new AgentLog(options.Log, BoottimeTimeProvider.Instance);
         HostResolver.Shared.Logger = log.CreateLogger("HaAgent.Host");

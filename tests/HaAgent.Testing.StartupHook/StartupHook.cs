@@ -6,7 +6,7 @@ using System.Globalization;
 /// <c>DOTNET_STARTUP_HOOKS</c> names this assembly. The runtime requires this class name, without a namespace.
 /// <para>
 /// <c>HAAGENT_TEST_POOL</c> is the path of a named pipe. If a test writes a number to it, that many work items each
-/// block a pool thread until the test closes the pipe. If it writes <c>all</c>, the pool is kept from growing and all
+/// block a pool thread until the test closes the pipe. If it writes <c>all</c>, the pool grows to its limit and all
 /// of its threads are blocked. The current number of blocked threads is written to a file whose path is that of the
 /// pipe plus <c>.running</c>.
 /// </para>
@@ -14,7 +14,7 @@ using System.Globalization;
 /// </remarks>
 internal static class StartupHook
 {
-    private const int ExtraWorkItems = 1000;
+    private const int MoreThanPoolLimit = 1500;
 
     private static readonly Lock ReportLock = new();
     private static readonly ManualResetEvent Released = new(initialState: false);
@@ -40,7 +40,7 @@ internal static class StartupHook
     {
         using var reader = new StreamReader(new FileStream(pipe, FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
         var command = reader.ReadLine()!; // the test always writes one line
-        var count = command == "all" ? LimitPool() + ExtraWorkItems : int.Parse(command, CultureInfo.InvariantCulture);
+        var count = command == "all" ? MoreThanPoolLimit : int.Parse(command, CultureInfo.InvariantCulture);
         for (var i = 0; i < count; i++)
         {
             ThreadPool.UnsafeQueueUserWorkItem(static _ => BlockThread(), state: null);
@@ -48,15 +48,6 @@ internal static class StartupHook
 
         reader.ReadToEnd();
         Released.Set();
-    }
-
-    /// <summary>Limits the pool to the minimum size that the agent has configured, and returns that size.</summary>
-    private static int LimitPool()
-    {
-        ThreadPool.GetMinThreads(out var workers, out _);
-        ThreadPool.GetMaxThreads(out _, out var completionPortThreads);
-        ThreadPool.SetMaxThreads(workers, completionPortThreads);
-        return workers;
     }
 
     private static void BlockThread()

@@ -209,7 +209,7 @@ public sealed unsafe class ServerProcesses : IDisposable
     public void Kill()
     {
         var found = FindPostmaster();
-        if (ProcFs.IsHidden(found))
+        if (ProcFs.IsHidden(found) && ProcFs.IsRestricted(found))
         {
             // Only the postmaster knows its hidden children. It kills those that ignore the immediate shutdown.
             _ = Signal(found, PidFd.SigQuit);
@@ -331,17 +331,19 @@ public sealed unsafe class ServerProcesses : IDisposable
         return postmaster != 0 && Signal(postmaster, signal) ? postmaster : 0;
     }
 
-    /// <summary>Signals a process of this server, but never another process that has reused the PID.</summary>
+    /// <summary>Signals a process of this server, unless another process has reused the PID.</summary>
     private bool Signal(int pid, int signal)
     {
+        // Check again once the pidfd is open, because the PID may have been reused since the scan.
         var descriptor = PidFd.Open(pid);
+        var isTarget = IsServerProcess(pid) && _areSignalsAllowed?.Invoke() != false;
         if (descriptor < 0)
         {
-            return false;
+            // No file descriptor is left. A second primary is a greater risk than a reuse of the PID at this moment.
+            return isTarget && Libc.kill(pid, signal) == 0;
         }
 
-        // Check again now that the pidfd is open, because the PID may have been reused since the scan.
-        var sent = IsServerProcess(pid) && _areSignalsAllowed?.Invoke() != false && PidFd.Send(descriptor, signal);
+        var sent = isTarget && PidFd.Send(descriptor, signal);
         _ = Libc.close(descriptor);
         return sent;
     }

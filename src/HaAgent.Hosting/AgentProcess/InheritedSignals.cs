@@ -10,7 +10,7 @@ namespace HaAgent.Hosting.AgentProcess;
 /// </remarks>
 internal static class InheritedSignals
 {
-    private const int SignalSetBytes = 128;
+    public const int SignalSetBytes = 128;
 
     private static readonly List<PosixSignalRegistration> Permanent = [];
 

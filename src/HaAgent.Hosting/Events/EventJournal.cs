@@ -1,3 +1,4 @@
+using HaAgent.Platform.Linux;
 using System.Text;
 using System.Text.Json;
 using HaAgent.Diagnostics.Events;
@@ -36,9 +37,6 @@ internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, IL
     private Instant _diskBusySince;
     private TaskCompletionSource? _diskWork;
     private ITimer? _retry;
-
-    /// <summary>Starts a thread. Tests replace it to simulate the limit on processes.</summary>
-    public Action<Thread> StartThread { get; init; } = thread => thread.Start();
 
     /// <summary>Why the journal is incomplete or is not being saved; null if it is intact or disabled.</summary>
     public string? Fault
@@ -204,21 +202,7 @@ internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, IL
             _diskBusySince = Instant.Now(clock);
 
             // The caller may be the HA loop just before a fence, and Thread.Start waits until the new thread runs.
-            _ = Task.Run(StartDiskThread);
-        }
-    }
-
-    private void StartDiskThread()
-    {
-        try
-        {
-            StartThread(new Thread(DoDiskWork) { IsBackground = true, Name = "haagent-events" });
-        }
-        catch (Exception e) when (e is OutOfMemoryException or ThreadStartException)
-        {
-            // The limit on processes is shared with PostgreSQL, so a burst of connections can exhaust it.
-            OnDiskFailure("the agent cannot start a thread");
-            _ = TakeDiskWork(hasFailed: true);
+            _ = Task.Run(() => BlockingWork.RunAsync(DoDiskWork));
         }
     }
 

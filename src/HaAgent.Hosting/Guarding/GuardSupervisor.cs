@@ -196,8 +196,7 @@ internal sealed class GuardSupervisor : IDisposable
         {
             if (!hasTerminatedOthers && _isRecordAuthoritative)
             {
-                hasTerminatedOthers = true;
-                TerminateOtherGuards(guard);
+                hasTerminatedOthers = TryTerminateOtherGuards(guard);
             }
 
             if (guard.WaitForExit(CheckInterval))
@@ -219,12 +218,16 @@ internal sealed class GuardSupervisor : IDisposable
         return true;
     }
 
-    private void TerminateOtherGuards(GuardProcess guard)
+    /// <returns>False if <c>/proc</c> cannot be listed.</returns>
+    private bool TryTerminateOtherGuards(GuardProcess guard)
     {
-        foreach (var other in GuardProcess.KillOthers(guard.Pid, _deadlineRecord.Path, DataDirectory))
+        var others = OptionalRead.Run(() => GuardProcess.KillOthers(guard.Pid, _deadlineRecord.Path, DataDirectory));
+        foreach (var other in others ?? [])
         {
             GuardLog.OtherGuardTerminated(_log, other);
         }
+
+        return others is not null;
     }
 
     private bool HasGuardPolled(Instant since) =>

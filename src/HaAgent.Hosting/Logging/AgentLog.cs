@@ -77,12 +77,19 @@ internal sealed class AgentLog : ILoggerFactory, ILoggerProvider, ILogStatistics
         lock (_lock)
         {
             var previous = _pipeline;
-            // If this throws, the previous pipeline stays in use.
-            _pipeline = BuildPipeline(
-                options,
-                options.Directory == previous.Options.Directory ? previous : null,
-                out warning
-            );
+            var predecessor = options.Directory == previous.Options.Directory ? previous : null;
+            try
+            {
+                _pipeline = BuildPipeline(options, predecessor, out warning);
+            }
+            catch (TaskSchedulerException)
+            {
+                LogNotice(
+                    "The log keeps its file and its settings, because the limit on processes is reached. Reload again later"
+                );
+                return;
+            }
+
             foreach (var (name, category) in _categories)
             {
                 category.Level.MinimumLevel = FindLevel(name);

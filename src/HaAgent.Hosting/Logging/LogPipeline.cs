@@ -1,3 +1,4 @@
+using HaAgent.Platform.Linux;
 using HaAgent.Configuration.Options;
 using Serilog;
 using Serilog.Core;
@@ -18,7 +19,7 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
     private readonly LostRecordCounter _lost;
     private readonly Lock _lock = new();
     private IAsyncLogEventSinkInspector? _queue;
-    private Thread? _drainThread;
+    private Task? _drain;
     private volatile bool _isClosed;
     private int _enqueuesInProgress;
 
@@ -91,15 +92,10 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
     {
         lock (_lock)
         {
-            if (_drainThread is null)
-            {
-                _isClosed = true;
+            _isClosed = true;
 
-                // Use another thread. Disposing the logger waits for the last record, which would block the caller if
-                // writing hangs.
-                _drainThread = new Thread(Drain) { IsBackground = true, Name = "haagent-log-drain" };
-                _drainThread.Start();
-            }
+            // Disposing the logger waits for the last record, which would block the caller if writing hangs.
+            _drain ??= BlockingWork.RunAsync(Drain);
         }
     }
 
@@ -107,7 +103,7 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
     public bool CloseAndWait(TimeSpan timeout)
     {
         BeginClose();
-        return _drainThread!.Join(timeout); // Set by the call above.
+        return _drain!.Wait(timeout); // Set by the call above.
     }
 
     private void Drain()

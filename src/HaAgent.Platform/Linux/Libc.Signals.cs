@@ -50,6 +50,14 @@ public static unsafe partial class Libc
     [LibraryImport(LibraryName)]
     public static partial int sigemptyset(byte* signals);
 
+    /// <summary>Adds a signal to a <c>sigset_t</c>. See sigsetops(3).</summary>
+    [LibraryImport(LibraryName)]
+    public static partial int sigaddset(byte* signals, int signal);
+
+    /// <summary>Waits for one of the signals and returns its number, or -1. See sigtimedwait(2).</summary>
+    [LibraryImport(LibraryName)]
+    public static partial int sigtimedwait(byte* signals, void* information, in TimeSpec timeout);
+
     /// <summary>Returns a descriptor that refers to a process, or -1. See pidfd_open(2).</summary>
     public static int pidfd_open(int pid) => (int)syscall(SYS_pidfd_open, pid, 0, 0, 0);
 

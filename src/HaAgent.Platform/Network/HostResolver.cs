@@ -1,3 +1,4 @@
+using HaAgent.Platform.Linux;
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Diagnostics;
@@ -107,12 +108,7 @@ public sealed partial class HostResolver
             {
                 // getaddrinfo(3) blocks and cannot be canceled, so it gets a thread of its own.
                 entry.StartedAt = Stopwatch.GetTimestamp();
-                entry.Lookup = Task.Factory.StartNew(
-                    () => Update(host, entry),
-                    CancellationToken.None,
-                    TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously,
-                    TaskScheduler.Default
-                );
+                entry.Lookup = BlockingWork.RunAsync(() => Update(host, entry));
             }
         }
 

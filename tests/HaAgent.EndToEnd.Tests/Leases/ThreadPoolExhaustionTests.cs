@@ -5,7 +5,7 @@ namespace HaAgent.EndToEnd.Tests.Leases;
 
 public class ThreadPoolExhaustionTests : ClusterTestBase
 {
-    /// <summary>The minimum size of the thread pool that the agent configures at startup.</summary>
+    /// <summary>The size at which the agent's thread pool stops growing.</summary>
     private const int Threads = 512;
 
     [Fact]

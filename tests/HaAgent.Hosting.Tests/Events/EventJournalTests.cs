@@ -84,26 +84,6 @@ public sealed class EventJournalTests : IDisposable
     }
 
     [Fact]
-    public async Task ServesFromMemoryAndSavesLater_WhenNoThreadCanBeStarted()
-    {
-        Action<Thread> start = _ => throw new InsufficientMemoryException();
-        using var journal = new EventJournal(new EventJournalFile(Location), TimeProvider.System, NullLogger.Instance)
-        {
-            StartThread = thread => start(thread),
-        };
-        journal.SetMaxSize(MaxSize);
-        journal.Add(CreateEvent("1"));
-        await journal.FlushAsync();
-        Assert.EndsWith("cannot start a thread", Read(journal).Problem, StringComparison.Ordinal);
-        Assert.Single(Read(journal).Events);
-
-        start = thread => thread.Start();
-        await journal.FlushAsync();
-        Assert.Null(Read(journal).Problem);
-        Assert.Single((await WriteAsync()).Events);
-    }
-
-    [Fact]
     public async Task ServesFromMemory_WhenDiskHangs()
     {
         await WriteAsync(CreateEvent("1"));

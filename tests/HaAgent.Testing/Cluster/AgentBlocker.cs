@@ -79,7 +79,7 @@ public sealed class AgentBlocker(string directory) : IAsyncDisposable
     }
 
     /// <summary>
-    /// Occupies every thread of the agent's thread pool, and keeps the pool from growing, until <see cref="Release"/>
+    /// Occupies every thread of the agent's thread pool, which grows to its limit, until <see cref="Release"/>
     /// is called.
     /// </summary>
     /// <param name="threads">The number of threads that the pool has.</param>

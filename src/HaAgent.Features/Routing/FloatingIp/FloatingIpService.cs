@@ -58,13 +58,14 @@ internal sealed class FloatingIpService : IFloatingIp
     {
         lock (_lock)
         {
-            _options = options;
             if (_wakeDescriptor < 0 && !options.IsEmpty)
             {
-                _wakeDescriptor = Libc.eventfd(0, Libc.O_CLOEXEC | Libc.O_NONBLOCK);
+                // If no thread can be started, nothing has changed. The thread reads the fields after it gets the lock.
                 new Thread(Run) { IsBackground = true, Name = "haagent-address" }.Start();
+                _wakeDescriptor = Libc.eventfd(0, Libc.O_CLOEXEC | Libc.O_NONBLOCK);
             }
 
+            _options = options;
             Wake();
         }
     }

@@ -43,6 +43,7 @@ internal static class FollowLeaderCommand
     /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
     public static async Task<int> RunAsync(string? configPath, SettingSchema schema)
     {
+        RuntimeThreads.Start();
         var reloads = Channel.CreateUnbounded<Func<FollowerOptions, FollowerOptions>>();
         using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);

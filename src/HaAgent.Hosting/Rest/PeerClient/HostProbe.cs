@@ -26,16 +26,12 @@ internal sealed unsafe class HostProbe(Member member, TimeProvider clock)
 
     /// <inheritdoc cref="IPeers.ProbeHostAsync"/>
     public static Task<HostReading> RunAsync(Member member, TimeProvider clock, CancellationToken stopRepeating) =>
-        Task.Factory.StartNew(
-            () => new HostProbe(member, clock).Repeat(stopRepeating),
-            CancellationToken.None,
-            TaskCreationOptions.LongRunning,
-            TaskScheduler.Default
-        );
+        BlockingWork.RunAsync(() => new HostProbe(member, clock).Repeat(stopRepeating));
 
     private HostReading Repeat(CancellationToken stopRepeating)
     {
-        Thread.CurrentThread.Name = "host probe";
+        // The repetition may last for days, which is too long to occupy a worker of the pool.
+        var canRepeat = !Thread.CurrentThread.IsThreadPoolThread;
         var (targets, resolvedAt) = (ResolveTargets(), Instant.Now(clock));
         while (true)
         {
@@ -46,7 +42,7 @@ internal sealed unsafe class HostProbe(Member member, TimeProvider clock)
             }
 
             var response = targets is [] ? HostResponse.Unknown : Probe(targets);
-            if (response != HostResponse.Accepted || stopRepeating.WaitHandle.WaitOne(Interval))
+            if (response != HostResponse.Accepted || !canRepeat || stopRepeating.WaitHandle.WaitOne(Interval))
             {
                 return new(response, startedAt);
             }

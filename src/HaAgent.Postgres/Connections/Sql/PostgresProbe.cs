@@ -34,6 +34,11 @@ internal sealed class PostgresProbe(
     /// <summary>The server process that has rejected a login since the last successful probe, or null.</summary>
     private object? _rejectingProcess;
 
+    /// <summary>
+    /// Whether the last login failed without an SQL error, as it does if no process or file descriptor is left.
+    /// </summary>
+    public bool HasFailedToConnect { get; private set; }
+
     /// <summary>Probes the server.</summary>
     /// <param name="pidFile">The PID file, which contains the server's address.</param>
     /// <param name="process">
@@ -68,6 +73,7 @@ internal sealed class PostgresProbe(
         }
 
         await TaskWait.WaitForAnyAsync(clock, remaining, CancellationToken.None, session.Login);
+        HasFailedToConnect = session.Login.Exception?.InnerException is not (null or PostgresException);
         remaining = deadline - Instant.Now(clock);
         if (!session.Login.IsCompleted || remaining <= TimeSpan.Zero)
         {

@@ -92,7 +92,9 @@ internal sealed class ServerMonitor : IAsyncDisposable
     public void RequestFreshPoll() => StartPoll(repeat: true);
 
     /// <summary>Waits for a poll that starts after this call.</summary>
-    public async Task PollAsync()
+    public Task PollAsync() => PollAsync(isQueryOnly: false);
+
+    private async Task PollAsync(bool isQueryOnly)
     {
         Task running;
         lock (_gate)
@@ -101,7 +103,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
         }
 
         await running.ConfigureAwait(false);
-        await StartPoll(repeat: false).ConfigureAwait(false);
+        await StartPoll(repeat: false, isQueryOnly).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -572,6 +574,13 @@ internal sealed class ServerMonitor : IAsyncDisposable
 
         _rateLimiter.RecordProbe(_context.Now);
         var (sql, version) = await QueryAsync(_onDemandProbe, process, OnDemandProbeTimeout);
+        if (_onDemandProbe.HasFailedToConnect && _context.Readings.Latest.Sql is SqlReading.Answered)
+        {
+            // The open sessions may still work, so the failure must not make the health checks fail.
+            await PollAsync(isQueryOnly: true);
+            return _context.Readings.Latest.Sql;
+        }
+
         _context.Readings.UpdateSql(sql, version);
         return sql;
     }
