@@ -152,7 +152,7 @@ public sealed class OperationRunner(OperationSlot slot, LocalMember member, IOpe
         {
             return null;
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception e)
         {
             outcome = (e as StepFailedException)?.Outcome ?? new("a query or a file access has failed", e.Message);
         }

@@ -206,7 +206,7 @@ internal sealed class OperationService : BackgroundService, IOperationHost
             {
                 return;
             }
-            catch (Exception e) when (e is not OutOfMemoryException)
+            catch (Exception e)
             {
                 _reporter.LogInternalError(e); // An exception would stop the host, and with it PostgreSQL.
             }

@@ -1,10 +1,10 @@
-using HaAgent.Platform.Linux;
 using System.Text;
 using System.Text.Json;
 using HaAgent.Diagnostics.Events;
 using HaAgent.Model.Events;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Linux;
 using HaAgent.Postgres.Server.Persistence;
 
 namespace HaAgent.Hosting.Events;
@@ -215,7 +215,7 @@ internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, IL
             {
                 work();
             }
-            catch (Exception e) when (e is not OutOfMemoryException)
+            catch (Exception e)
             {
                 hasFailed = true;
                 OnDiskFailure(e.Message);

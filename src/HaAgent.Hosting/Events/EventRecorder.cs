@@ -151,7 +151,7 @@ internal sealed class EventRecorder : IEventSink, IRequestJournal, IDisposable
 
             Publish(entry, isReporter);
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception e)
         {
             if (!_exiting.IsCancellationRequested)
             {

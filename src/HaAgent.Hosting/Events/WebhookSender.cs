@@ -172,7 +172,7 @@ internal sealed class WebhookSender : IDisposable
                     await _pipeline.ExecuteAsync(attempt => PostAsync(entry, attempt.CancellationToken), context)
                 );
             }
-            catch (Exception e) when (e is not OutOfMemoryException)
+            catch (Exception e)
             {
                 outcome = Outcome.FromException<int>(e);
             }

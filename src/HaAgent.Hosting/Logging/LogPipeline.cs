@@ -1,5 +1,5 @@
-using HaAgent.Platform.Linux;
 using HaAgent.Configuration.Options;
+using HaAgent.Platform.Linux;
 using Serilog;
 using Serilog.Core;
 using Serilog.Events;

@@ -32,7 +32,7 @@ internal sealed partial class FaultBarrier(TimeProvider clock, ILogger logger)
         {
             return work();
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception e)
         {
             Report(activity, e);
             return fallback;
@@ -46,7 +46,7 @@ internal sealed partial class FaultBarrier(TimeProvider clock, ILogger logger)
         {
             return await work();
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception e)
         {
             Report(activity, e);
             return fallback;
@@ -59,7 +59,7 @@ internal sealed partial class FaultBarrier(TimeProvider clock, ILogger logger)
         {
             work();
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception e)
         {
             Report(activity, e);
         }
@@ -73,7 +73,7 @@ internal sealed partial class FaultBarrier(TimeProvider clock, ILogger logger)
             await work();
             return true;
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception e)
         {
             Report(activity, e);
             return false;

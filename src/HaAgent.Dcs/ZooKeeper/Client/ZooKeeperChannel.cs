@@ -118,7 +118,7 @@ internal sealed class ZooKeeperChannel(Uri server, Stream stream, TimeProvider c
             await previous;
             await stream.WriteAsync(frame.Written);
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception)
         {
             Close();
         }
@@ -133,7 +133,7 @@ internal sealed class ZooKeeperChannel(Uri server, Stream stream, TimeProvider c
                 Dispatch(await ReadAsync(new JuteReader(await ReadAsync(sizeof(int))).ReadInt32()));
             }
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception e)
         {
             Close(e as ZooKeeperException);
         }

@@ -52,7 +52,7 @@ internal sealed partial class FindingPublisher(
             {
                 return;
             }
-            catch (Exception e) when (e is not OutOfMemoryException)
+            catch (Exception e)
             {
                 LogInternalError(_logger, e); // An exception would stop the host, and with it PostgreSQL.
             }

@@ -389,7 +389,7 @@ public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, T
             _input = null;
             return await ReadRowsAsync(stream, harmlessErrors, timeout.Token);
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception e)
         {
             // Npgsql throws exceptions of many types if another kind of server listens at the address.
             var step = _session is null ? "the login" : commands[0];

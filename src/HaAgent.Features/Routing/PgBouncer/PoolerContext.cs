@@ -77,7 +77,7 @@ internal sealed record PoolerContext(IDcs Dcs, StatusCache Statuses, TimeProvide
             {
                 // The process is exiting.
             }
-            catch (Exception e) when (e is not OutOfMemoryException)
+            catch (Exception e)
             {
                 PgBouncerLog.Failed(Logger, e);
             }

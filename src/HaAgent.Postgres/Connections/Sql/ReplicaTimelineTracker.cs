@@ -81,7 +81,7 @@ internal sealed class ReplicaTimelineTracker(ReplayTimelineQuery query, TimeProv
             RecordQuery(reading);
             return Track(replayTimeline > reading.Timeline ? reading with { Timeline = replayTimeline } : reading);
         }
-        catch (Exception e) when (e is not OutOfMemoryException)
+        catch (Exception)
         {
             // Keep the reading despite any error, because its LSN matters more than the timeline.
         }

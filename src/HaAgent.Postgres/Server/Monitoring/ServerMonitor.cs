@@ -308,7 +308,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
             {
                 await PollOnceAsync();
             }
-            catch (Exception e) when (e is not OutOfMemoryException)
+            catch (Exception e)
             {
                 // An unexpected error must be reported and must not stop later polls.
                 PgLog.PollFailed(_context.Log, e);
