@@ -65,10 +65,12 @@ internal static class StageVerb
             CopyDirectory(Path.GetDirectoryName(Paths.GetExecutable(project))!, Path.Join(files, name));
 
             // The agent's project turns tiered compilation off, which doubles the CPU time of a short run.
+            // The compiler's thread must not exit, because the runtime aborts if it cannot start another one.
             var script = $"""
                 #!/bin/sh
                 export DOTNET_ROOT={Quote(runtime)} DOTNET_EnableDiagnostics=0 DOTNET_EnableWriteXorExecute=0
                 export DOTNET_TieredCompilation=1 DOTNET_TC_CallCountThreshold=4000
+                export DOTNET_TC_BackgroundWorkerTimeoutMs=7FFFFFFF
                 exec {Quote(Path.Join(files, name, name))} "$@"
 
                 """;

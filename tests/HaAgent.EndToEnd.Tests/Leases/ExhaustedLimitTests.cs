@@ -62,7 +62,6 @@ public class ExhaustedLimitTests : ClusterTestBase
     private static Task<ExhaustedLimit> ExhaustProcessesAsync(TestNode node) =>
         ExhaustedLimit.OfProcessesAsync(node.Agent.Pid, node.FindPostmasterPid()!.Value);
 
-    /// <summary>The first <c>GET /patroni</c> tries to open another session.</summary>
     private static async Task<bool> IsHealthyAsync(TestNode node, string path) =>
         await node.Rest.GetStatusAsync() is not null && await node.Rest.CheckHealthAsync(path) == 200;
 }

@@ -118,6 +118,9 @@ public static class AgentBinaries
         Environment.SetEnvironmentVariable("DOTNET_TC_CallCountThreshold", "4000");
         Environment.SetEnvironmentVariable("DOTNET_EnableWriteXorExecute", "0");
 
+        // The compiler's thread must not exit, because the runtime aborts if it cannot start another one.
+        Environment.SetEnvironmentVariable("DOTNET_TC_BackgroundWorkerTimeoutMs", "7FFFFFFF");
+
         // A process that is killed would leave its debugger pipes in /tmp.
         Environment.SetEnvironmentVariable("DOTNET_EnableDiagnostics", "0");
     }

@@ -1,9 +1,7 @@
-using HaAgent.Testing.Processes;
-
-namespace HaAgent.EndToEnd.Tests.Support;
+namespace HaAgent.Testing.Processes;
 
 /// <summary>Lowers a soft resource limit of running processes below what they already use.</summary>
-internal sealed class ExhaustedLimit(string resource, int[] pids, string original)
+public sealed class ExhaustedLimit(string resource, int[] pids, string original)
 {
     /// <summary>This is not 0, because poll(2) refuses to watch more descriptors than the limit.</summary>
     private const int DescriptorLimit = 3;
