@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Diagnostics.Events;
@@ -10,9 +11,12 @@ internal static class ConfigDifference
     private const string PauseKey = "pause";
     private const int MaxValueLength = 120;
 
+    /// <summary>A pause has its own events, and the other keys are internal records of <c>haagentctl</c>.</summary>
+    private static readonly string[] OmittedPaths = [PauseKey, ManagedKeys.Paths.Path, SiteSchema.SwitchId.Path];
+
     public static bool IsPaused(JsonObject document) => ValueParsers.ParseBool(document[PauseKey]) == true;
 
-    /// <summary>Returns text such as <c>ttl changed from 30 to 20</c>; null if only <c>pause</c> differs.</summary>
+    /// <summary>Returns text such as <c>ttl changed from 30 to 20</c>; null if no setting differs.</summary>
     public static string? Describe(JsonObject before, JsonObject after)
     {
         // Compare the real values, so that the change of a secret is reported too, but show the masked ones.
@@ -20,7 +24,8 @@ internal static class ConfigDifference
         var (oldShown, newShown) = (Flatten(SecretMask.Apply(before)), Flatten(SecretMask.Apply(after)));
         var changes = oldValues
             .Keys.Union(newValues.Keys)
-            .Where(path => path != PauseKey && oldValues.GetValueOrDefault(path) != newValues.GetValueOrDefault(path))
+            .Except(OmittedPaths)
+            .Where(path => oldValues.GetValueOrDefault(path) != newValues.GetValueOrDefault(path))
             .Order(StringComparer.Ordinal)
             .Select(path => Describe(path, Show(oldShown, path), Show(newShown, path)))
             .ToList();

@@ -150,8 +150,8 @@ internal static class ConditionText
             ReasonId.Abstaining => ("abstention", "has just lost, released or missed the leader lock", "none"),
             ReasonId.PositionUnknown => ("WAL position", "unknown", "known"),
             ReasonId.NotSynchronous => (
-                "synchronous standby",
-                $"no (/sync lists {FormatSyncStandbys(view)})",
+                "replication mode",
+                $"asynchronous (/sync lists {FormatSyncStandbys(view)})",
                 "listed in /sync (synchronous_mode)"
             ),
             ReasonId.LagTooLarge => DescribeLag(view, facts.LocalLsn, facts.OtherLsn),

@@ -34,10 +34,15 @@ public sealed class AdviceCommands(string scope, NodeName member)
 
     public static string ShowPoolerStatus() => "systemctl status pgbouncer haagent-pgbouncer";
 
-    /// <param name="command">A command of PgBouncer's admin console, with its names already quoted.</param>
-    public static string RunInPooler(string host, int port, string user, string command) =>
+    /// <summary>Sends the signal for <c>RESUME</c>, which needs no connection.</summary>
+    public static string ResumePooler() => "systemctl kill -s USR2 pgbouncer";
+
+    /// <param name="commands">Commands of PgBouncer's admin console, one per line, with their names quoted.</param>
+    /// <param name="database">The console's name, or a connection string with that name.</param>
+    public static string RunInPooler(string host, int port, string user, string commands, string database) =>
         $"psql -h {ShellArguments.Quote(host)} -p {port} -U {ShellArguments.Quote(user)} "
-        + $"-c {ShellArguments.Quote(command)} pgbouncer";
+        + string.Concat(commands.Split('\n').Select(command => $"-c {ShellArguments.Quote(command)} "))
+        + ShellArguments.Quote(database);
 
     /// <param name="socket">The path or the <c>HOST:PORT</c> of an admin socket.</param>
     public static string RunInHaProxy(string socket, string command) =>

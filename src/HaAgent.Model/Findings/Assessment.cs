@@ -82,6 +82,11 @@ public sealed record Assessment(
             return new(question, severity, AnswerKind.No, Qualify(restorePoint?.Cause, obstacle));
         }
 
+        if (Findings.Where(IsRelevant).FirstOrDefault(found => found.Kind == FindingCatalog.WritesStopped) is { } doubt)
+        {
+            return new(question, severity, AnswerKind.Unknown, doubt.Cause);
+        }
+
         if (open is [var worst, ..])
         {
             var isUnmeasured = severity == Severity.Unknown || (question == Question.Writes && facts.Count == 0);

@@ -5,6 +5,11 @@ namespace HaAgent.Model.Findings;
 /// <summary>Declares which findings are direct symptoms of which. A test rejects a cycle.</summary>
 internal static class CauseLinks
 {
+    /// <summary>The failed logins of the roles in <c>postgresql.authentication</c>.</summary>
+    public static readonly FindingKind[] AgentLogins = [ReplicationLogin, FailoverLogin, RewindLogin, ServerLogin];
+
+    private static readonly FindingKind[] ClientLogins = [LoginsRefused, PoolerNoServer, ClientLogin, PoolerErrors];
+
     private static readonly Dictionary<FindingKind, FindingKind[]> Symptoms = new()
     {
         [NoPrimary] = [WritesRefused, PoolerErrors, NotStreaming, NotChecked, NoFailoverCandidate],
@@ -112,7 +117,8 @@ internal static class CauseLinks
             ClientLogin,
             PoolerErrors,
         ],
-        [PasswordExpired] = [RewindLogin, LoginsRefused, PoolerNoServer, ClientLogin, PoolerErrors],
+        [PasswordExpired] = [.. AgentLogins, .. ClientLogins],
+        [RoleDisabled] = [.. AgentLogins, .. ClientLogins],
         [LibraryMissing] = [PendingRestart, StartFailed, ServerLogin],
         [IdleTransaction] = [XminHorizon, Wraparound],
         [PreparedTransaction] = [XminHorizon, Wraparound],
@@ -228,11 +234,12 @@ internal static class CauseLinks
         [ReplicationFailed] = [ReplicationStalled, StartupStalled, NotStreaming, ServerDown],
         [ServerError] = [ServerDown],
         [ServerCrashed] = [ServerDown, RecentFailover],
-        [LoginsRefused] = [PoolerNoServer, PoolerErrors, ClientLogin, WritesStopped],
-        [PoolerErrors] = [ClientLogin, ClientAddressDown, WritesStopped],
+        [LoginsRefused] = [PoolerNoServer, PoolerErrors, ClientLogin],
+        [PoolerErrors] = [ClientLogin, ClientAddressDown],
         [PoolerNoServer] = [PoolerErrors, ClientLogin],
         [PoolerClientsWaiting] = [PoolerErrors, ClientLogin],
         [PoolerPaused] = [PoolerErrors, ClientLogin],
+        [PoolerSuspended] = [PoolerDown, ClientLogin, ClientAddressDown, HaProxyNoPrimary],
         [PoolerFull] = [PoolerErrors, ClientLogin],
     };
 

@@ -109,7 +109,8 @@ public static class FindingCatalog
     public static readonly FindingKind LockQueue = Add("lock_queue", Writes, Risk);
     public static readonly FindingKind ConnectionsExhausted = Add("connections_exhausted", Writes, Indirect);
     public static readonly FindingKind ConnectionLimit = Add("connection_limit", Writes);
-    public static readonly FindingKind PasswordExpired = Add("password_expired", Writes, Setup);
+    public static readonly FindingKind PasswordExpired = Add("password_expired", Writes, Setup | OfRole);
+    public static readonly FindingKind RoleDisabled = Add("role_disabled", Writes, OfRole);
     public static readonly FindingKind LibraryMissing = Add("library_missing", Writes, Indirect);
     public static readonly FindingKind ConfigFileError = Add("config_file_error", Writes);
     public static readonly FindingKind IdleTransaction = Add("idle_transaction", Writes);
@@ -160,6 +161,7 @@ public static class FindingCatalog
     public static readonly FindingKind PoolerNotRepointed = Add("pooler_not_repointed", Writes);
     public static readonly FindingKind PoolerNotFollowing = Add("pooler_not_following", Writes, Indirect);
     public static readonly FindingKind PoolerPaused = Add("pooler_paused", Writes, Indirect);
+    public static readonly FindingKind PoolerSuspended = Add("pooler_suspended", Writes, Indirect);
     public static readonly FindingKind PoolerFull = Add("pooler_full", Writes, Indirect);
     public static readonly FindingKind PoolerNoServer = Add("pooler_no_server", Writes, Indirect);
     public static readonly FindingKind PoolerClientsWaiting = Add("pooler_clients_waiting", Writes);

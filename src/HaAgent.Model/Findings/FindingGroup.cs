@@ -61,7 +61,10 @@ public sealed record FindingGroup(ImmutableArray<Finding> Causes, ImmutableArray
         cause.Severity >= Severity.Warning
         && (!cause.IsPast || symptom.IsPast)
         && CauseLinks.GetSymptoms(cause.Kind).Contains(symptom.Kind)
-        && ShareMember(cause, symptom);
+        && (cause.Kind.Has(FindingTraits.OfRole) ? ShareRole(cause, symptom) : ShareMember(cause, symptom));
+
+    private static bool ShareRole(Finding cause, Finding symptom) =>
+        CauseLinks.AgentLogins.Contains(symptom.Kind) == (cause.Question == Question.Failover);
 
     private static bool ShareMember(Finding cause, Finding symptom) =>
         cause.Member is null

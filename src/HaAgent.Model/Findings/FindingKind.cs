@@ -58,4 +58,10 @@ public enum FindingTraits
 
     /// <summary>Its fact limits the answer "yes", which therefore always includes it.</summary>
     Caveat = 64,
+
+    /// <summary>
+    /// It concerns a role, and so the logins on all members: those of the agents if its question is
+    /// <see cref="Question.Failover"/>, and otherwise those of the applications.
+    /// </summary>
+    OfRole = 128,
 }

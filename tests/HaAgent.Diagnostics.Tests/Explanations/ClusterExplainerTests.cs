@@ -44,7 +44,7 @@ public class ClusterExplainerTests
         Assert.Equal(
             [
                 "nofailover tag: true; required: false, and a failover_priority above 0 [R50]",
-                "synchronous standby: no (/sync lists b); required: listed in /sync (synchronous_mode) [R64]",
+                "replication mode: asynchronous (/sync lists b); required: listed in /sync (synchronous_mode) [R64]",
                 "replication lag: 2097152 bytes (2 MB) behind the leader's last published position; required: at most 1048576 bytes (1 MB), by maximum_lag_on_failover [R64]",
                 "timeline: 1; required: at least 2, by check_timeline [R64]",
                 "WAL position: 0/4E00000, 2097152 bytes (2 MB) behind b; required: at least 0/5000000 [R80]",

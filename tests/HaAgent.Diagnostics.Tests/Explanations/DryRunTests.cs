@@ -234,7 +234,7 @@ public class DryRunTests
     public void AllowsOnlyFailoverToAsynchronousStandby()
     {
         var survey = Healthy(Given.Primary().WithSyncStandbys(0, "b"));
-        AssertFails(survey, Switchover("c"), "c: synchronous standby: no");
+        AssertFails(survey, Switchover("c"), "c: replication mode: asynchronous");
         Assert.Equal(["b"], Evaluate(survey, Switchover("")).Successors);
         Assert.Equal(["c"], Evaluate(survey, Failover("c")).Successors);
     }

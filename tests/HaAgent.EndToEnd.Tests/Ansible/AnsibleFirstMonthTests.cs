@@ -260,7 +260,7 @@ public sealed class AnsibleFirstMonthTests : IAsyncDisposable
     {
         var host = _site[lost == "node1" ? "node2" : "node1"];
         await host.WaitUntilAsync(
-            $"(haagentctl doctor || true) >~/report; grep '^WARNING: host_down .{lost}' ~/report && grep 'can write  yes .* login succeeds at 2 of 3' ~/report"
+            $"(haagentctl doctor || true) >~/report; grep '^WARNING: host_down .{lost}' ~/report && grep 'can write  yes .* login succeeds at 4 of 6' ~/report"
         );
         var command = await host.RunAsync("(haagentctl doctor -f json || true) | grep -o 'etcdctl [^\"]*' | sort -u");
         Assert.Equal("2", await host.RunAsync($"({command} || true) 2>&1 | grep -c 'is healthy'"));

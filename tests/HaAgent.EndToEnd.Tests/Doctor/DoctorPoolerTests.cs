@@ -41,6 +41,14 @@ public class DoctorPoolerTests : DoctorTestBase
         await FollowPoolerAdviceAsync(report, "pooler_paused");
         await FollowPoolerAdviceAsync(report, "pooler_login_retry");
 
+        await pooler.RunAsync("PAUSE app");
+        await pooler.RunAsync("PAUSE");
+        await FollowPoolerAdviceAsync(await ExpectAsync(@"critical pooler_paused .*\d is paused"), "pooler_paused");
+
+        await pooler.RunAsync("SUSPEND");
+        Assert.Equal("no", (await WaitForCauseAsync("pooler_suspended")).GetAnswer("writes"));
+        pooler.Process.Send(Signal.User2);
+
         await pooler.RunAsync("DISABLE app");
         await FollowPoolerAdviceAsync(await ExpectAsync("critical pooler_paused .*app is disabled"), "pooler_paused");
         await AssertWaitingClientsAreReportedAsync(pooler);
@@ -177,14 +185,13 @@ public class DoctorPoolerTests : DoctorTestBase
         await pooler.RunAsync("PAUSE");
         await using var begin = new NpgsqlCommand("BEGIN", holder);
         var beginning = begin.ExecuteNonQueryAsync();
-        await ExpectAsync("critical pooler_no_server");
-        await pooler.RunAsync("RESUME");
+        await FollowPoolerAdviceAsync(await ExpectAsync("critical pooler_paused"), "pooler_paused");
         await beginning;
 
         await using var query = new NpgsqlCommand("SELECT 1", waiter);
         var waiting = query.ExecuteNonQueryAsync();
-        await ExpectAsync("pooler_clients_waiting .*all 1 server connections are in use");
-        await holder.CloseAsync();
+        var report = await ExpectAsync("pooler_clients_waiting .*all 1 server .*process .*idle in transaction.*BEGIN");
+        await FollowAdviceAsync(report, "pooler_clients_waiting");
         await waiting;
     }
 

@@ -90,10 +90,7 @@ public class HostFindingTests : DoctorTestBase
     private async Task BreakLoginsAsync(TestNode leader, TestNode replica)
     {
         await leader.QueryAsync("ALTER ROLE replicator NOREPLICATION");
-        await FollowAdviceAsync(
-            await AssertCauseAsync("replication_login", "lacks the REPLICATION"),
-            "replication_login"
-        );
+        await FollowAdviceAsync(await WaitForCauseAsync("role_disabled"), "role_disabled");
         await leader.QueryAsync("ALTER ROLE replicator REPLICATION PASSWORD 'changed'");
         await AssertCauseAsync("replication_login", "the password is rejected");
         await leader.QueryAsync($"ALTER ROLE replicator PASSWORD '{leader.Configuration.ReplicationPassword}'");

@@ -25,8 +25,9 @@ public class WriteAnswerTests : DoctorTestBase
 
         await leader.QueryAsync("ALTER ROLE app NOLOGIN");
         await answers.WaitForComparisonAsync(couldWrite: false, LongTimeout);
-        await WaitForCauseAsync("logins_refused");
-        await leader.QueryAsync("ALTER ROLE app LOGIN");
+        var refused = await WaitForCauseAsync("role_disabled");
+        Assert.Equal("unknown", refused.GetAnswer("writes"));
+        await FollowAdviceAsync(refused, "role_disabled");
         await answers.WaitForComparisonAsync(couldWrite: true, LongTimeout);
 
         // No rule classifies this error.
@@ -38,6 +39,22 @@ public class WriteAnswerTests : DoctorTestBase
 
         await FailEveryLoginAsync(leader, answers);
         await AssertAnswersAgreedAsync(answers);
+    }
+
+    [Fact]
+    public async Task DoesNotAnswerNo_WhenAStrangerKeepsFailingAfterTheLastCommits()
+    {
+        var leader = await StartAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
+        await WaitForOnlyProblemsAsync();
+        await leader.QueryAsync("DO $$BEGIN FOR n IN 1..9 LOOP PERFORM txid_current(); COMMIT; END LOOP; END$$");
+
+        await using var stranger = WriterClient.StartOnEach(
+            [$"{leader.ConnectionString};Username=stranger;Password=wrong"],
+            TimeSpan.FromMilliseconds(200)
+        );
+
+        var report = await WaitForProblemsAsync("warning logins_refused", "writes_stopped");
+        Assert.Equal((1, "unknown"), (report.ExitCode, report.GetAnswer("writes")));
     }
 
     private async Task QueueMigrationBehindDumpAsync(TestNode leader, AnswerWitness answers)

@@ -33,7 +33,7 @@ public class PredictedSuccessorTests : ClusterTestBase
         var second = mode == "on" ? plain : preferred;
         var explanation = await WaitForExplanationAsync(
             second == plain ? preferred : plain,
-            mode == "on" ? "synchronous standby" : "failover_priority"
+            mode == "on" ? "replication mode" : "failover_priority"
         );
         Assert.Equal(mode != "off", (bool?)explanation["are_commits_protected"]);
         await AssertDryRunsChangeNothingAsync(second);

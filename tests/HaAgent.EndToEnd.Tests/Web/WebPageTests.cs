@@ -39,7 +39,8 @@ public sealed class WebPageTests : ClusterTestBase
 
         await Cluster.Dcs.KillAllAsync();
         await browser.WaitForTextAsync(".banners", "The DCS is unavailable");
-        await browser.WaitForTextAsync("#dcs.tone-critical", "the DCS cannot be read");
+        await browser.WaitForTextAsync("#dcs.tone-critical", "dcs_unreachable");
+        Assert.Empty(await browser.GetTextAsync("#standbys.tone-critical"));
         await browser.WaitForTextAsync("#action-switchover:disabled", "Switch");
         await host.KillHostAsync();
         await browser.WaitForTextAsync(".banners", "This page is stale");
@@ -83,6 +84,7 @@ public sealed class WebPageTests : ClusterTestBase
         await browser.WaitForTextAsync("#health", "Applications cannot write");
         await browser.WaitForTextAsync("#topology .role-leader .tone-critical", "read only");
         Assert.Empty(await browser.GetTextAsync("#topology .role-leader .tone-good"));
+        Assert.Equal(2, (await browser.GetTextAsync("main")).Split("default_transaction_read_only is on").Length);
     }
 
     private static void SkipWithoutChromium() =>

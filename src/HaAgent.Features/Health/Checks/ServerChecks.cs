@@ -98,6 +98,7 @@ internal sealed class ServerChecks(ServerClient postgres)
                         or { AgentCheckPort: not null },
             Faults = context.Faults,
             RecurringError = _log.RecurringError,
+            AreWritesFailing = _log.AreWritesFailing,
             Members = context.Status.LastCluster?.Members ?? [],
             IsSyncModeOn = context.Status.Settings.Sync.IsOn,
             MemberSlots = context.Status.LastCluster?.GetMemberSlotNames() ?? [],

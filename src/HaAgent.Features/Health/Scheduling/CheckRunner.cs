@@ -111,7 +111,9 @@ internal sealed class CheckRunner(
         if (CreateContext() is { } context)
         {
             var situation = DescribeSituation(context);
-            await Task.WhenAll(selected.Select(check => check.RunAgainAsync(context, situation)));
+            await Task.WhenAll(
+                selected.Select(check => check.RunAgainAsync(context with { IsRequested = true }, situation))
+            );
         }
 
         return [.. GetFindings().Select(finding => finding.ToPrintable())];
@@ -129,6 +131,14 @@ internal sealed class CheckRunner(
         var canClientsWrite = findings.Exists(finding =>
             finding.Kind == FindingCatalog.ClientLogin && finding.Severity == Severity.Ok
         );
+        if (canClientsWrite)
+        {
+            // The applications can log in, so only an error of a statement still leaves a doubt.
+            findings.RemoveAll(finding =>
+                finding.Kind == FindingCatalog.WritesStopped && finding is { Severity: Severity.Unknown, Detail: null }
+            );
+        }
+
         var doLoginsFail = findings.Exists(finding => finding.Kind == FindingCatalog.ServerLogin && finding.IsFault);
         foreach (var found in findings)
         {

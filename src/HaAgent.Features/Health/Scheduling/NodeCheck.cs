@@ -84,6 +84,9 @@ internal sealed record CheckContext(NodeStatus Status, AgentOptions Options)
     /// <summary>The faults that the HA loop and the last runs of the frequent checks have found.</summary>
     public IReadOnlyList<Finding> Faults { get; init; } = [];
 
+    /// <summary>Whether an operator has asked for this run, as with <c>haagentctl doctor</c>.</summary>
+    public bool IsRequested { get; init; }
+
     /// <summary>Whether the routes of the applications should lead to this member now.</summary>
     public bool IsServing => ServingLeader?.Name == Status.Name;
 

@@ -54,13 +54,13 @@ internal sealed class CommitProgress
 
     /// <summary>Records an observation, and returns the finding if writes have stopped; otherwise null.</summary>
     /// <param name="counter">The ID of the newest committed transaction; null if none has committed lately.</param>
-    /// <param name="areWritesBlocked">Whether data changes wait behind an old transaction.</param>
+    /// <param name="writes">Whether data changes wait behind an old transaction, and whether they keep failing.</param>
     /// <param name="faults">The member's other current faults.</param>
     /// <param name="otherError">A message that keeps recurring in the log, or null.</param>
     /// <param name="errorCount">The number of errors that the server has logged so far.</param>
     public Finding? Observe(
         long? counter,
-        bool areWritesBlocked,
+        (bool AreBlocked, bool AreFailing) writes,
         IEnumerable<Finding> faults,
         string? otherError,
         long errorCount,
@@ -94,22 +94,30 @@ internal sealed class CommitProgress
             );
 
         var suspects = _errorsSince.Values.Where(BeganWhenCommitsEnded).ToList();
-        var isSuspected = areWritesBlocked || suspects.Exists(onset => errorCount >= onset.ConfirmingErrorCount);
+        var isSuspected = writes.AreBlocked || suspects.Exists(onset => errorCount >= onset.ConfirmingErrorCount);
         IsUndecided = isSuspected ? now < _advancedAt + MinStandstill : suspects.Exists(onset => onset.At == now);
         if (!isSuspected || IsUndecided)
         {
             return null;
         }
 
-        return FindingCatalog
-            .WritesStopped.Critical(
-                "clients wait or fail, and no write commits",
-                $"the last commit was at least {Quantities.FormatSeconds((now - _advancedAt).TotalSeconds)} ago",
-                "Remove the cause of the waits or errors.",
-                AdviceCommands.ShowAgentLog()
-            )
-            .WithDetail(otherError);
+        var evidence = $"the last commit was at least {Quantities.FormatSeconds((now - _advancedAt).TotalSeconds)} ago";
+        return Report(isProven: writes.AreBlocked || writes.AreFailing, evidence).WithDetail(otherError);
     }
+
+    /// <remarks>Failed logins and queries may be those of a stranger, while the applications are idle.</remarks>
+    private static Finding Report(bool isProven, string evidence) =>
+        FindingCatalog.WritesStopped.Create(
+            isProven ? Severity.Critical : Severity.Unknown,
+            isProven
+                ? "writes wait or fail, and none commits"
+                : "no write has failed, but none has committed since some clients began to wait or fail",
+            evidence,
+            isProven
+                ? "Remove the cause of the waits or errors."
+                : "Check whether those clients are the applications. With haagent.client_authentication, the agent tries their login.",
+            AdviceCommands.ShowAgentLog()
+        );
 
     private bool BeganWhenCommitsEnded(ErrorOnset onset) =>
         _steadyAt <= onset.At && onset.At < _steadyAt + MaxErrorDelay;

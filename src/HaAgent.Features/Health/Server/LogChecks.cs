@@ -27,6 +27,9 @@ public sealed class LogChecks
     /// <inheritdoc cref="LogClassifier.RecurringError"/>
     public string? RecurringError => _classifier.RecurringError;
 
+    /// <inheritdoc cref="LogClassifier.AreWritesFailing"/>
+    public bool AreWritesFailing => _classifier.AreWritesFailing;
+
     /// <inheritdoc cref="LogClassifier.ErrorCount"/>
     public long ErrorCount => _classifier.ErrorCount;
 

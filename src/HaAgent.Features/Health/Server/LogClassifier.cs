@@ -29,6 +29,15 @@ internal sealed partial class LogClassifier(LogRule[] rules)
     /// <summary>The last unclassified error, and how often in a row it has occurred.</summary>
     private (string? Text, int Count, Instant At) _otherError;
 
+    /// <summary>The length and the end of the current series of failed writes.</summary>
+    private (int Count, Instant At) _failedWrites;
+
+    /// <summary>Whether the last message was an error whose statement is not yet known to be a write.</summary>
+    private bool _isInError;
+
+    /// <summary>Whether statements that change data keep failing, as opposed to logins and queries.</summary>
+    public bool AreWritesFailing => _failedWrites.Count >= MinRepetitions;
+
     /// <summary>An unclassified error that keeps recurring, or null. It is a fault only if commits stop too.</summary>
     public string? RecurringError { get; private set; }
 
@@ -45,9 +54,18 @@ internal sealed partial class LogClassifier(LogRule[] rules)
         _matches.RemoveAll(match =>
             !conditions.Contains(match.Rule.Condition) || now >= match.At + GetLifetime(match.Rule)
         );
-        foreach (var line in lines.Where(line => line is [not '\t', ..]))
+        _failedWrites = now < _failedWrites.At + MaxPause ? _failedWrites : default;
+        foreach (var line in lines)
         {
-            if (FindMessage(line) is not { } message)
+            var isContinuation = line is "" or ['\t', ..];
+            var message = isContinuation ? null : FindMessage(line);
+            CountFailedWrite(line, message, now);
+            if (isContinuation)
+            {
+                continue;
+            }
+
+            if (message is null)
             {
                 _precedingText = Remark().IsMatch(line)
                     ? _precedingText
@@ -103,6 +121,23 @@ internal sealed partial class LogClassifier(LogRule[] rules)
         return match.Success ? $"{match.Groups["severity"]}:  {match.Groups["plain"]}{quoted}" : null;
     }
 
+    private void CountFailedWrite(string line, string? message, Instant now)
+    {
+        if (
+            message?.Split(':')[0]
+            is not (null or "DETAIL" or "HINT" or "QUERY" or "CONTEXT" or "LOCATION" or "STATEMENT")
+        )
+        {
+            _isInError = StatementError().IsMatch(message);
+        }
+
+        if (_isInError && WriteStatement().IsMatch(line))
+        {
+            _failedWrites = (_failedWrites.Count + 1, now);
+            _isInError = false;
+        }
+    }
+
     private void AddMessage(string message, IReadOnlyCollection<LogCondition> conditions, Instant now)
     {
         var text = PrintableText.Excerpt(message, MaxMessageLength);
@@ -152,6 +187,20 @@ internal sealed partial class LogClassifier(LogRule[] rules)
         RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture
     )]
     private static partial Regex Message();
+
+    /// <summary>Excludes a second severity, because the line's prefix can contain a stranger's user name.</summary>
+    [GeneratedRegex(@"\AERROR:(?!.*(FATAL|DETAIL|LOG)[:,""])", RegexOptions.ExplicitCapture)]
+    private static partial Regex StatementError();
+
+    /// <summary>Matches a data change at the start of a statement, or an error that only a data change gets.</summary>
+    [GeneratedRegex(
+        """
+            (:\s\s|\A\t|\\n|\*/|["();])\s*(INSERT\s|UPDATE\s|DELETE\s|MERGE\s|COMMIT\b)
+            | \sFROM\sSTDIN | \sviolates\s | in\sa\sread-only\stransaction
+            """,
+        RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture | RegexOptions.IgnoreCase
+    )]
+    private static partial Regex WriteStatement();
 
     /// <summary>Matches the lines that a program such as pgBackRest prints after the cause of its failure.</summary>
     [GeneratedRegex(@"\b(HINT|INFO):|\A\s*\z", RegexOptions.ExplicitCapture)]

@@ -109,20 +109,8 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
         ),
     ];
 
-    public static readonly LogRule[] Pooler =
-    [
-        Repeated(PoolerErrors, "PgBouncer has run out of file descriptors", "Too many open files") with
-        {
-            IsRateLimited = true,
-        },
-        Repeated(PoolerErrors, "TLS handshakes with PgBouncer keep failing", "TLS handshake error"),
-        Repeated(PoolerErrors, "PgBouncer keeps failing to log in to PostgreSQL", "server login"),
-        Repeated(PoolerErrors, "PgBouncer keeps refusing logins", "authentication failed", "no such ", "rejected"),
-        Repeated(PoolerErrors, "PgBouncer keeps sending errors to clients", "pooler error: "),
-    ];
-
     /// <summary>Whether the message is logged only every few seconds, so that one must suffice.</summary>
-    public bool IsRateLimited { get; private init; }
+    public bool IsRateLimited { get; init; }
 
     /// <remarks>Quoted text is ignored, because it can be a client's input.</remarks>
     public bool Matches(string message)
@@ -172,6 +160,6 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
     private static LogRule Once(FindingKind kind, string cause, params string[] phrases) =>
         new(LogCondition.Once, kind, cause, phrases);
 
-    private static LogRule Repeated(FindingKind kind, string cause, params string[] phrases) =>
+    internal static LogRule Repeated(FindingKind kind, string cause, params string[] phrases) =>
         new(LogCondition.Repeated, kind, cause, phrases);
 }

@@ -34,7 +34,8 @@ public sealed class ServerChecker
         .. OnEveryServer,
         SettingChecks.ReadOnlyDefaults,
         SessionChecks.ConnectionLimits,
-        SessionChecks.ExpiredPasswords,
+        RoleChecks.ExpiredPasswords,
+        RoleChecks.MissingAttributes,
         SessionChecks.IdleTransaction,
         SessionChecks.PreparedTransactions,
         SessionChecks.XminHorizon,
@@ -129,7 +130,7 @@ public sealed class ServerChecker
                 && await session.QueryAsync(SessionChecks.AreWritesBlocked) is [[true]];
             var standstill = _commits.Observe(
                 (long?)summary[0],
-                areWritesBlocked,
+                (areWritesBlocked, member.AreWritesFailing),
                 member.Faults.Where(fault => fault.Kind != FindingCatalog.LockQueue).Concat(findings),
                 member.RecurringError,
                 errorCount,

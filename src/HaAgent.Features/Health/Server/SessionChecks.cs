@@ -94,17 +94,6 @@ internal static class SessionChecks
         """
     );
 
-    public static readonly SqlCheck ExpiredPasswords = SqlCheck.FromRows(
-        FindingCatalog.PasswordExpired,
-        "Set a new password and expiry date. If the role is no longer used, drop it or make it NOLOGIN.",
-        """
-        SELECT false, format('the password of the role %s has expired', rolname), 'VALID UNTIL ' || rolvaliduntil,
-               'SELECT rolname, rolvaliduntil FROM pg_roles WHERE rolvaliduntil < now()'
-          FROM pg_authid WHERE rolcanlogin AND rolpassword IS NOT NULL AND rolvaliduntil < now()
-         ORDER BY rolvaliduntil DESC
-        """
-    );
-
     /// <remarks>
     /// Only one queue is followed to its head, because <c>pg_blocking_pids</c> locks the whole lock table. A head that
     /// has just run a statement may only have waited its turn for a hot row. PID 0 is a prepared transaction.

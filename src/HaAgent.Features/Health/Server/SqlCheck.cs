@@ -56,6 +56,9 @@ public sealed record CheckedMember(AdviceCommands Commands, PostgresEffectiveCon
     /// <inheritdoc cref="LogClassifier.RecurringError"/>
     public string? RecurringError { get; init; }
 
+    /// <inheritdoc cref="LogClassifier.AreWritesFailing"/>
+    public bool AreWritesFailing { get; init; }
+
     /// <summary>The age of the oldest commit that is not archived; zero if there is none, null if unknown.</summary>
     internal TimeSpan? UnarchivedFor { get; init; }
 

@@ -24,6 +24,9 @@ public sealed record PooledDatabase(string Name, SqlAddress Server, int Connecti
 
     /// <summary>How many server connections one user can get, including the reserve pool.</summary>
     public int Capacity { get; init; }
+
+    /// <summary>Whether the pools of all users together have reached <c>max_db_connections</c>.</summary>
+    public bool IsFull { get; init; }
 }
 
 /// <summary>A row of <c>SHOW POOLS</c>.</summary>
@@ -31,6 +34,9 @@ public sealed record PooledDatabase(string Name, SqlAddress Server, int Connecti
 /// <param name="Servers">The number of server connections that have logged in.</param>
 public sealed record PoolUsage(string Database, int Clients, int WaitingClients, int MaxWaitSeconds, int Servers)
 {
+    /// <summary>The role as which the pool logs in.</summary>
+    public string User { get; init; } = "";
+
     /// <summary>Whether a server connection is being opened.</summary>
     public bool IsConnecting { get; init; }
 
@@ -73,11 +79,18 @@ public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, T
     /// </summary>
     private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromSeconds(30);
 
+    private static readonly Version FirstWithShowState = new(1, 19);
+
+    private bool _wasPaused;
+    private string? _lastHarmlessError;
     private SqlSession? _session;
     private Task? _input;
     private Instant _reconnectAt;
 
     public SqlAddress Address => address;
+
+    /// <summary>Whether the next command needs no login.</summary>
+    public bool IsConnected => _session is not null;
 
     /// <summary>Returns the databases, except the admin console itself.</summary>
     public async Task<IReadOnlyList<PooledDatabase>> GetDatabasesAsync(CancellationToken cancellationToken) =>
@@ -98,6 +111,7 @@ public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, T
                 PoolMode = row("pool_mode"),
                 IsDisabled = row("disabled") == "1",
                 Capacity = limit > 0 ? Math.Min(size, limit) : size,
+                IsFull = limit > 0 && ToInteger(row("current_connections")) >= limit,
             },
         ];
 
@@ -116,12 +130,72 @@ public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, T
             }
         }
 
-        await DisposeAsync();
-        _reconnectAt = Instant.Zero;
-        var databases = await GetDatabasesAsync(cancellationToken);
-        _reconnectAt = Instant.Now(clock) + ConnectionLifetime;
-        return databases;
+        await ReconnectAsync(cancellationToken);
+        return await GetDatabasesAsync(cancellationToken);
     }
+
+    /// <summary>Replaces the connection. If the login times out, the old one stays open.</summary>
+    /// <remarks>A suspended pooler responds only on the console connections that it already has.</remarks>
+    public async Task ReconnectAsync(CancellationToken cancellationToken)
+    {
+        var (old, oldInput) = (_session, _input);
+        (_session, _input, _reconnectAt) = (null, null, Instant.Zero);
+        try
+        {
+            await ExecuteAsync([], [], cancellationToken);
+            _reconnectAt = Instant.Now(clock) + ConnectionLifetime;
+        }
+        catch (PgBouncerException e) when (e.InnerException is OperationCanceledException)
+        {
+            (_session, _input, old) = (old, oldInput, null);
+            throw;
+        }
+        finally
+        {
+            await (old?.DisposeAsync() ?? ValueTask.CompletedTask);
+        }
+    }
+
+    /// <summary>Returns whether the pooler as a whole is found to be paused or suspended.</summary>
+    /// <param name="mayLogError">Whether to ask a PgBouncer before 1.19 too, which then logs an error.</param>
+    public async Task<bool> IsPausedAsync(bool mayLogError, CancellationToken cancellationToken)
+    {
+        var banner = (await ShowAsync("VERSION", cancellationToken)).FirstOrDefault()?.Invoke("version") ?? "";
+        if (!Version.TryParse(banner.Split(' ', '-').ElementAtOrDefault(1), out var version))
+        {
+            return false;
+        }
+
+        if (version >= FirstWithShowState)
+        {
+            var state = await ShowAsync("STATE", cancellationToken);
+            return state.Any(row => row("key") == "active" && row("value") == "no");
+        }
+
+        if (mayLogError || _wasPaused)
+        {
+            // The console itself can never be paused, but the reason for the refusal shows the state.
+            const string Paused = "already suspended/paused";
+            await ExecuteAsync([$"PAUSE {AdminDatabase}"], [Paused, "admin db", "admin access"], cancellationToken);
+            _wasPaused = _lastHarmlessError == Paused;
+        }
+
+        return _wasPaused;
+    }
+
+    /// <summary>Returns the PostgreSQL process and the client's address of each server connection in use.</summary>
+    /// <param name="role">Null for the pools of all roles.</param>
+    public async Task<IReadOnlyList<(int Pid, string Client)>> GetHoldersAsync(
+        string database,
+        string? role,
+        CancellationToken cancellationToken
+    ) =>
+        [
+            .. from server in await ShowAsync("SERVERS", cancellationToken)
+            join client in await ShowAsync("CLIENTS", cancellationToken) on server("link") equals client("ptr")
+            where server("database") == database && (role is null || server("user") == role)
+            select (ToInteger(server("remote_pid")), client("addr")),
+        ];
 
     /// <summary>Completes when the connection is closed or has input. Never throws.</summary>
     /// <remarks>The caller may stop waiting, and send another command.</remarks>
@@ -140,6 +214,7 @@ public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, T
                 ServerCountColumns.Sum(column => ToInteger(row(column)))
             )
             {
+                User = row("user"),
                 IsConnecting = ToInteger(row("sv_login")) > 0,
                 IsSessionPool = row("pool_mode") == "session",
                 IsCanceling = ToInteger(row("cl_active_cancel_req")) + ToInteger(row("cl_waiting_cancel_req")) > 0,
@@ -433,7 +508,7 @@ public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, T
         }
     }
 
-    private static async Task<SimpleQueryResult> ReadRowsAsync(
+    private async Task<SimpleQueryResult> ReadRowsAsync(
         Stream stream,
         string[] harmlessErrors,
         CancellationToken cancellationToken
@@ -451,7 +526,7 @@ public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, T
             catch (PostgresException e)
                 when (harmlessErrors.Any(text => e.MessageText.Contains(text, StringComparison.Ordinal)))
             {
-                // The database is already in the requested state.
+                _lastHarmlessError = e.MessageText;
             }
         }
     }

@@ -24,6 +24,14 @@ internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
     private const int LongWaitSeconds = 5;
     private const int CriticalWaitSeconds = 30;
 
+    private static readonly string[] TlsOptions = ["sslmode", "sslrootcert", "sslcert", "sslkey"];
+
+    /// <summary>Looks up the sessions of an exhausted pool; null unless this member is the leader.</summary>
+    public PoolHolders? Holders { get; init; }
+
+    /// <summary>Whether an operator has asked for this check.</summary>
+    public bool IsRequested { get; init; }
+
     private string Name => $"PgBouncer at {address}";
 
     /// <param name="leader">The leader's server. If it is null, only the login and the settings are checked.</param>
@@ -45,13 +53,21 @@ internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
             }
 
             var pools = await console.GetPoolsAsync(cancellationToken);
+            var isPaused = await console.IsPausedAsync(IsRequested || pools.Any(IsStalled), cancellationToken);
+            if (isPaused)
+            {
+                // This fails if the pooler is suspended.
+                await console.ReconnectAsync(cancellationToken);
+            }
+
             findings.Add(
                 CheckTarget(databases, leader)
                     ?? CheckPause(
-                        databases.Where(database => options.OnlyMonitors(address) || PointsTo(database, leader))
+                        isPaused,
+                        [.. databases.Where(database => options.OnlyMonitors(address) || PointsTo(database, leader))]
                     )
                     ?? CheckClientLimit(pools, settings)
-                    ?? CheckWaits(pools, databases)
+                    ?? await CheckWaitsAsync(console, pools, databases, leader)
                     ?? FindingCatalog.PoolerDown.Ok("PgBouncer responds")
             );
             return new(
@@ -65,7 +81,7 @@ internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
         }
         catch (PgBouncerException e)
         {
-            return new([ReportFailure(e)], []);
+            return new([await CheckSuspensionAsync(console) ?? ReportFailure(e)], []);
         }
     }
 
@@ -161,52 +177,108 @@ internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
         return stray.FirstOrDefault();
     }
 
-    private Finding? CheckPause(IEnumerable<PooledDatabase> databases)
+    private async Task<Finding?> CheckSuspensionAsync(PgBouncerConsole console)
     {
-        if (databases.FirstOrDefault(database => database.IsPaused || database.IsDisabled) is not { } closed)
+        try
+        {
+            return console.IsConnected && await console.IsPausedAsync(mayLogError: true, CancellationToken.None)
+                ? FindingCatalog.PoolerSuspended.Critical(
+                    $"{Name} is suspended, and accepts no connections",
+                    "Run the command on its host, unless an operator is working on it. The signal resumes PgBouncer, and does not stop it.",
+                    AdviceCommands.ResumePooler()
+                )
+                : null;
+        }
+        catch (PgBouncerException)
+        {
+            return null; // The caller reports the first failure.
+        }
+    }
+
+    private Finding? CheckPause(bool isPausedAsWhole, List<PooledDatabase> databases)
+    {
+        List<(string Cause, string Command)> pauses = isPausedAsWhole ? [($"{Name} is paused", "RESUME")] : [];
+        foreach (var database in databases)
+        {
+            var quoted = PostgresQueries.QuoteIdentifier(database.Name);
+            if (database.IsPaused)
+            {
+                pauses.Add(($"the database {database.Name} is paused in {Name}", $"RESUME {quoted}"));
+            }
+
+            if (database.IsDisabled)
+            {
+                pauses.Add(($"the database {database.Name} is disabled in {Name}", $"ENABLE {quoted}"));
+            }
+        }
+
+        return pauses.Count == 0
+            ? null
+            : FindingCatalog.PoolerPaused.Critical(
+                pauses[0].Cause,
+                "No handover is in progress. The command lets the clients continue; run it unless an operator is working on the pooler.",
+                Run(string.Join('\n', pauses.Select(pause => pause.Command)))
+            );
+    }
+
+    private static bool IsStalled(PoolUsage pool) =>
+        pool.WaitingClients > 0
+        && (pool.MaxWaitSeconds >= LongWaitSeconds || (pool.Servers == 0 && !pool.IsConnecting));
+
+    private async Task<Finding?> CheckWaitsAsync(
+        PgBouncerConsole console,
+        IEnumerable<PoolUsage> pools,
+        List<PooledDatabase> databases,
+        SqlAddress leader
+    )
+    {
+        var stalled =
+            from usage in pools.Where(IsStalled)
+            join entry in databases on usage.Database equals entry.Name
+            where !entry.IsPaused && (!entry.IsFull || usage.MaxWaitSeconds >= LongWaitSeconds)
+            orderby usage.MaxWaitSeconds descending
+            select (usage, entry);
+        var (pool, database) = stalled.FirstOrDefault();
+        if (pool is null)
         {
             return null;
         }
 
-        var (state, command) = closed.IsPaused ? ("paused", "RESUME") : ("disabled", "ENABLE");
-        return FindingCatalog.PoolerPaused.Critical(
-            $"the database {closed.Name} is {state} in {Name}",
-            $"No handover is in progress. Run {command} unless an operator is working on the pooler.",
-            Run($"{command} \"{closed.Name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"")
+        var finding = ReportWait(pool, database);
+        if (Holders is null || finding.Kind != FindingCatalog.PoolerClientsWaiting || !PointsTo(database, leader))
+        {
+            return finding;
+        }
+
+        var role = database.IsFull ? null : pool.User;
+        return await Holders.AddToAsync(
+            finding,
+            await console.GetHoldersAsync(pool.Database, role, CancellationToken.None)
         );
     }
 
-    private Finding? CheckWaits(IEnumerable<PoolUsage> pools, List<PooledDatabase> databases)
-    {
-        var findings =
-            from pool in pools
-            join database in databases on pool.Database equals database.Name
-            where !database.IsPaused && pool.WaitingClients > 0
-            where pool is { MaxWaitSeconds: >= LongWaitSeconds } or { Servers: 0, IsConnecting: false }
-            orderby pool.MaxWaitSeconds descending
-            select ReportWait(pool, database.Server);
-        return findings.FirstOrDefault();
-    }
-
-    private Finding ReportWait(PoolUsage pool, SqlAddress server)
+    private Finding ReportWait(PoolUsage pool, PooledDatabase database)
     {
         var waits = $"clients of {pool.Database}: {pool.WaitingClients}, waiting for up to {pool.MaxWaitSeconds} s";
         var severity = pool.MaxWaitSeconds >= CriticalWaitSeconds ? Severity.Critical : Severity.Warning;
         var (cause, advice) = pool.IsSessionPool
-            ? (", because even idle clients keep a connection with pool_mode = session", "Use transaction pooling")
-            : ("", "End the sessions that hold them, often \"idle in transaction\" in pg_stat_activity");
-        return pool.Servers == 0
+            ? (", because even idle clients keep a connection with pool_mode = session", "use transaction pooling")
+            : ("", "keep transactions short");
+        var (servers, limit) = database.IsFull
+            ? (database.Connections, "max_db_connections")
+            : (pool.Servers, "pool_size");
+        return pool.Servers == 0 && (pool.IsConnecting || !database.IsFull)
             ? FindingCatalog.PoolerNoServer.Critical(
-                $"{Name} cannot log in to PostgreSQL at {server}, or is paused as a whole",
+                $"{Name} cannot log in to PostgreSQL at {database.Server}",
                 waits,
-                "Check the firewall, pg_hba.conf and the password in auth_file. After a PAUSE, run RESUME.",
+                "Check the firewall, pg_hba.conf and the password in auth_file.",
                 AdviceCommands.ShowPoolerStatus()
             )
             : FindingCatalog.PoolerClientsWaiting.Create(
                 severity,
                 $"a pool of {Name} is exhausted{cause}",
-                $"all {pool.Servers} server connections are in use; {waits}",
-                $"{advice}, or raise pool_size.",
+                $"all {servers} server connections are in use; {waits}",
+                $"To prevent this, {advice}, or raise {limit}.",
                 Run("SHOW SERVERS")
             );
     }
@@ -241,6 +313,15 @@ internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
         return database.Server.Port == leader.Port && (database.Server.Host == leader.Host || isViaLoopback);
     }
 
-    private string Run(string command) =>
-        AdviceCommands.RunInPooler(address.Host, address.Port, $"{options.User.Username}", command);
+    private string Run(string commands)
+    {
+        var tls = string.Join(
+            '&',
+            from name in TlsOptions.Where(options.User.ConnectionOptions.ContainsKey)
+            let value = Uri.EscapeDataString(options.User.ConnectionOptions[name])
+            select $"{name}={value.Replace("%2F", "/", StringComparison.Ordinal)}"
+        );
+        var database = tls.Length == 0 ? "pgbouncer" : $"postgresql:///pgbouncer?{tls}";
+        return AdviceCommands.RunInPooler(address.Host, address.Port, $"{options.User.Username}", commands, database);
+    }
 }

@@ -3,13 +3,27 @@ using HaAgent.Features.Health.Server;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Values;
 using HaAgent.Platform.Processes;
+using static HaAgent.Features.Health.Server.LogRule;
+using static HaAgent.Model.Findings.FindingCatalog;
 
 namespace HaAgent.Features.Routing.PgBouncer;
 
 /// <summary>Finds the errors that only PgBouncer's log shows. Calls may block, and must not overlap.</summary>
 public sealed partial class PoolerLogCheck
 {
-    private readonly LogClassifier _classifier = new(LogRule.Pooler);
+    internal static readonly LogRule[] Rules =
+    [
+        Repeated(PoolerErrors, "PgBouncer has run out of file descriptors", "Too many open files") with
+        {
+            IsRateLimited = true,
+        },
+        Repeated(PoolerErrors, "TLS handshakes with PgBouncer keep failing", "TLS handshake error"),
+        Repeated(PoolerErrors, "PgBouncer keeps failing to log in to PostgreSQL", "server login"),
+        Repeated(PoolerErrors, "PgBouncer keeps refusing logins", "authentication failed", "no such ", "rejected"),
+        Repeated(PoolerErrors, "PgBouncer keeps sending errors to clients", "pooler error: "),
+    ];
+
+    private readonly LogClassifier _classifier = new(Rules);
     private LogTail? _file;
 
     /// <param name="path">PgBouncer's <c>logfile</c>. It is read only if the agent's user owns it.</param>

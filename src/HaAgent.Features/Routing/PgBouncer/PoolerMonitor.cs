@@ -5,6 +5,7 @@ using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
 using HaAgent.Postgres;
 using HaAgent.Postgres.Connections.Sql;
+using HaAgent.Postgres.Server.Monitoring;
 
 namespace HaAgent.Features.Routing.PgBouncer;
 
@@ -12,7 +13,12 @@ namespace HaAgent.Features.Routing.PgBouncer;
 /// Reports the probe of the local pooler. On the leader, also queries all poolers, and resumes those that are still
 /// paused for a past outage. Not thread-safe.
 /// </summary>
-internal sealed class PoolerMonitor(PoolerContext context, PgBouncerService service, LocalPostgresServer postgres)
+internal sealed class PoolerMonitor(
+    PoolerContext context,
+    PgBouncerService service,
+    LocalPostgresServer postgres,
+    ServerClient client
+)
 {
     /// <summary>The connections that the advice leaves for clients that use no pooler.</summary>
     private const int SpareConnections = 20;
@@ -37,9 +43,14 @@ internal sealed class PoolerMonitor(PoolerContext context, PgBouncerService serv
         }
 
         var server = SqlAddress.FromConnUrl(leader?.ConnUrl);
+        var holders = new PoolHolders(client.Sessions, check.Commands);
         var reports = await Task.WhenAll(
             _consoles.Select(console =>
-                new PoolerCheck(console.Address, options).RunAsync(console, server, CancellationToken.None)
+                new PoolerCheck(console.Address, options)
+                {
+                    Holders = holders,
+                    IsRequested = check.IsRequested,
+                }.RunAsync(console, server, CancellationToken.None)
             )
         );
         await ResumeAbandonedPausesAsync(reports, options);
@@ -59,7 +70,17 @@ internal sealed class PoolerMonitor(PoolerContext context, PgBouncerService serv
             .Append(CheckPoolSizes([.. reports.SelectMany(report => report.Databases)], check.Commands))
             .OfType<Finding>()
             .Where(finding => finding.Kind != FindingCatalog.PoolerPaused || !IsHandingOver())
-            .DistinctBy(finding => finding.Cause);
+            .DistinctBy(finding => finding.Cause)
+            .Select(NameHostOfCertificate);
+
+        Finding NameHostOfCertificate(Finding finding) =>
+            finding.Command?.Contains("sslcert=", StringComparison.Ordinal) == true
+                ? finding with
+                {
+                    Advice =
+                        $"{finding.Advice} Run it as the agent's user on {check.Status.Name}, which has the certificate.",
+                }
+                : finding;
 
         // A list of poolers need not include the local one, which is then a further route.
         Finding Rate(Finding finding) =>

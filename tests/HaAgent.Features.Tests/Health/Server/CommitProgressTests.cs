@@ -45,24 +45,32 @@ public class CommitProgressTests
             Finding? Observe()
             {
                 errorCount += round.Overlaps("eo") && !round.Contains('p') ? 1 : 0;
-                return progress.Observe(counter, round.Contains('b'), faults, otherError, errorCount, now);
+                return progress.Observe(
+                    counter,
+                    (round.Contains('b'), AreFailing: false),
+                    faults,
+                    otherError,
+                    errorCount,
+                    now
+                );
             }
         }
 
         Assert.Equal(hasStopped, last is not null);
+        Assert.Equal(hasStopped && rounds.EndsWith('b'), last?.Severity == Severity.Critical);
     }
 
     [Fact]
     public void NeedsASecondObservation_WhenTheErrorsAreSeenTogetherWithTheLastCommits()
     {
         var (progress, now) = (new CommitProgress(), Instant.Zero + TimeSpan.FromSeconds(10));
-        progress.Observe(counter: 1, areWritesBlocked: false, [], otherError: null, errorCount: 0, Instant.Zero);
+        progress.Observe(counter: 1, writes: default, [], otherError: null, errorCount: 0, Instant.Zero);
         Assert.False(progress.IsUndecided);
 
-        Assert.Null(progress.Observe(counter: 9, areWritesBlocked: false, [], "ERROR", errorCount: 5, now));
+        Assert.Null(progress.Observe(counter: 9, writes: default, [], "ERROR", errorCount: 5, now));
         Assert.True(progress.IsUndecided);
 
         now += CommitProgress.MinStandstill;
-        Assert.NotNull(progress.Observe(counter: 9, areWritesBlocked: false, [], "ERROR", errorCount: 6, now));
+        Assert.NotNull(progress.Observe(counter: 9, writes: default, [], "ERROR", errorCount: 6, now));
     }
 }

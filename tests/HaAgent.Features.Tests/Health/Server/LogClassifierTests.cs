@@ -1,4 +1,5 @@
 using HaAgent.Features.Health.Server;
+using HaAgent.Features.Routing.PgBouncer;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Features.Tests.Health.Server;
@@ -34,6 +35,24 @@ public class LogClassifierTests
         Add(message, count, Healthy);
 
         Assert.Equal(expected, GetIds(afterSeconds: 0));
+    }
+
+    [Theory]
+    [InlineData(Login, false)]
+    [InlineData("ERROR:  (INSERT x@app " + Login, false)]
+    [InlineData("ERROR:  denied\nSTATEMENT:  SELECT 1\nLOG:  statement: BEGIN; INSERT INTO t", false)]
+    [InlineData("ERROR:  denied\nSTATEMENT:  insert into t", true)]
+    [InlineData("ERROR:  denied\nHINT:  x\nSTATEMENT:  -- job\n\t  UPDATE t SET", true)]
+    [InlineData("ERROR:  denied\nCONTEXT:  SQL statement \"DELETE FROM t\"\nSTATEMENT:  SELECT f()", true)]
+    [InlineData("3/7,0,ERROR,42501,\"denied\",,,,,,\"INSERT INTO t\"", true)]
+    [InlineData("""{"error_severity":"ERROR","message":"denied","statement":"UPDATE t"}""", true)]
+    public void DistinguishesFailedWritesFromOtherErrors(string entry, bool isWrite)
+    {
+        _classifier.Add(Enumerable.Repeat(entry, 5).SelectMany(text => text.Split('\n')), Healthy, Instant.Zero);
+        Assert.Equal(isWrite, _classifier.AreWritesFailing);
+
+        _classifier.Add([], Healthy, Instant.Zero + TimeSpan.FromSeconds(20));
+        Assert.False(_classifier.AreWritesFailing);
     }
 
     [Fact]
@@ -78,7 +97,7 @@ public class LogClassifierTests
     [Fact]
     public void ReportsOneMessageOfPgBouncerAboutFileDescriptors()
     {
-        var classifier = new LogClassifier(LogRule.Pooler);
+        var classifier = new LogClassifier(PoolerLogCheck.Rules);
         classifier.Add(["ERROR:  accept() failed: Too many open files"], [LogCondition.Repeated], Instant.Zero);
 
         var finding = Assert.Single(classifier.GetFindings(new("demo", new("a")), Instant.Zero));

@@ -68,7 +68,7 @@ public sealed class ServerCheckerTests : IAsyncLifetime
         }
 
         await _server.QueryAsync("ALTER ROLE \"a'; b\" VALID UNTIL '2020-01-01'");
-        await WaitForAsync("password_expired");
+        await CureAsync("password_expired");
 
         var fault = Assert.Single(await CheckAsync(), finding => finding.IsFault);
         Assert.Equal("a restart is pending for shared_preload_libraries", fault.Cause);

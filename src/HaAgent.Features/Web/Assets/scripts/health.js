@@ -41,13 +41,23 @@ export function listFindings({ why: { health } }) {
   return [...health.problems.flatMap(({ causes, symptoms }) => [...causes, ...symptoms]), ...health.silenced];
 }
 
-/** A member that only notices the fault of another one, such as a lost host, is not faulty itself. */
-export function listFaults(cluster, memberName) {
-  const effectsOfOthers = cluster.why.health.problems
-    .filter(({ causes }) => causes.every(({ member }) => member && member !== memberName))
-    .flatMap(({ symptoms }) => symptoms);
-  const findings = listFindings(cluster).filter((finding) => !effectsOfOthers.includes(finding));
-  return findings.filter((finding) => finding.is_fault && finding.member === memberName);
+/** A member that only notices the fault of another one, of a route or of the DCS is not faulty itself. */
+export function listFaults({ why: { health } }, memberName) {
+  return health.problems
+    .filter(({ causes }) => causes.some(({ member }) => member === memberName) && !isOfService(causes))
+    .flatMap(({ causes, symptoms }) => [...causes, ...symptoms])
+    .concat(health.silenced.filter((finding) => !isOfService([finding])))
+    .filter((finding) => finding.is_fault && finding.member === memberName);
+}
+
+function isOfService(causes) {
+  const [{ id }] = causes;
+  return /^(pooler|haproxy|client)_/.test(id) || (id.startsWith("dcs_") && causes.length > 1);
+}
+
+/** Returns a reference to findings, because only the panel "Findings" has their sentences. */
+export function referTo(findings) {
+  return `see ${listDistinct(findings, "id").join(", ")} below`;
 }
 
 /** Returns the tone of the worst finding; undefined if there is none. */

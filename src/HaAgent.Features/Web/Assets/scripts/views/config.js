@@ -11,11 +11,12 @@ export function configPanel({ cluster }) {
     ["loop_wait", `${timing.loop_wait} s`],
     ["retry_timeout", `${timing.retry_timeout} s`],
   ];
+  const stored = flatten(cluster.config).filter(([path]) => path !== "haagent.managed_keys");
   return panel({ id: "config", title: "Configuration", subtitle: "Secrets are masked" }, html`
     <h3>In force on this member</h3>
     <dl class="settings">${inForce.map(setting)}</dl>
     <h3>Stored in the DCS</h3>
-    <dl class="settings">${flatten(cluster.config).map(setting)}</dl>`);
+    <dl class="settings">${stored.map(setting)}</dl>`);
 }
 
 /** Returns [path, text] for each value in nested objects. */

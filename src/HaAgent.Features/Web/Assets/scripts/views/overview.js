@@ -2,10 +2,12 @@
 
 import { html, nothing } from "../../vendor/lit-html.js";
 import { formatAge, formatDate, formatTime, UNKNOWN } from "../format.js";
-import { getVerdict, getWorstTone, listDistinct, listFaults, listFindings } from "../health.js";
+import { getVerdict, getWorstTone, listDistinct, listFaults, listFindings, referTo } from "../health.js";
 import { dataAgeMs, isStale } from "../store.js";
 import { icon } from "./icons.js";
 import { notice } from "./parts.js";
+
+const COMPARED_CAUSE_LENGTH = 100;
 
 const QUESTIONS = {
   writes: "Can applications write?",
@@ -51,7 +53,9 @@ function dcsBanner({ served_by: servedBy, dcs_last_seen: lastSeen }) {
 export function overview(state) {
   const { cluster } = state;
   const { tone, text } = getVerdict(state);
-  const answers = cluster.why.health.answers.map((answer) => (isStale(state) ? markOutdated(answer) : answer));
+  const answers = cluster.why.health.answers
+    .map((answer) => replaceCause(answer, cluster.why.health.problems))
+    .map((answer) => (isStale(state) ? markOutdated(answer) : answer));
   return html`
     <section class="panel overview" id="overview" aria-label="Overview">
       <div class="health tone-${tone}" role="status">
@@ -69,6 +73,18 @@ export function overview(state) {
         ${componentTile("dcs", "DCS", describeComponent(cluster, "dcs_"))}
       </dl>
     </section>`;
+}
+
+/** Refers to a cause that the open part of the findings shows. The agent shortens a long cause. */
+function replaceCause(answer, problems) {
+  for (const { causes } of problems.filter((problem) => !problem.is_about_setup)) {
+    const start = answer.reason.indexOf(causes[0].cause.split("; ")[0].slice(0, COMPARED_CAUSE_LENGTH));
+    if (start >= 0) {
+      return { ...answer, reason: answer.reason.slice(0, start) + referTo(causes) };
+    }
+  }
+
+  return answer;
 }
 
 function markOutdated(answer) {
@@ -112,5 +128,7 @@ function describeComponent(cluster, idPrefix) {
   const findings = [...cluster.why.health.passed, ...listFindings(cluster)].filter(({ id }) => id.startsWith(idPrefix));
   const faults = findings.filter((finding) => finding.is_fault);
   const shown = faults.length > 0 ? faults : findings.filter((finding) => !finding.is_silenced);
-  return { tone: getWorstTone(shown), text: listDistinct(shown, "cause").join("; ") || "nothing reported" };
+  const failed = shown.filter(({ severity }) => severity !== "ok");
+  const passedText = shown.length > 0 ? "no problem found" : "nothing reported";
+  return { tone: getWorstTone(shown), text: failed.length > 0 ? referTo(failed) : passedText };
 }

@@ -14,12 +14,12 @@ export function problemsPanel({ cluster, copiedCommand }) {
 
   const urgent = problems.filter((problem) => !problem.is_about_setup);
   const setup = problems.filter((problem) => problem.is_about_setup);
-  const entries = (groups) => groups.map((group) => problemEntry(group, copiedCommand));
+  const entries = (groups) => groups.map((group, index) => problemEntry(group, groups[index - 1], copiedCommand));
   const subtitle = urgent.length > 0 && '"haagentctl doctor" adds confidential details, such as server messages';
   return panel({ id: "problems", title: "Findings", subtitle }, html`
     <ul id="urgent">${entries(urgent)}</ul>
     ${collapsed("setup", "setup warning", entries(setup))}
-    ${collapsed("silenced", "silenced finding", silenced.map(findingEntry))}`);
+    ${collapsed("silenced", "silenced finding", findingEntries(silenced))}`);
 }
 
 function collapsed(id, noun, entries) {
@@ -30,30 +30,44 @@ function collapsed(id, noun, entries) {
     </details>`;
 }
 
-function problemEntry({ severity, causes, symptoms }, copiedCommand) {
+function problemEntry({ severity, causes, symptoms }, previous, copiedCommand) {
   const [{ id, cause, advice, docs }] = causes;
+  const isAdviceRepeated = previous?.causes[0].id === id && previous.causes[0].advice === advice;
   const commands = listDistinct(causes, "command").map((command) => commandLine(command, command === copiedCommand));
   return html`
     <li class="problem">
       <div>
         <p>${badge(TONES[severity], formatIdentifier(severity))} <strong>${cause}</strong> ${idTag(id)}</p>
-        <p class="evidence">${causes.map(({ member, evidence }) => html`<span>${chip(member)} ${evidence}</span>`)}</p>
-        ${symptoms.length > 0 ? html`<h3>Effects</h3><ul>${symptoms.map(findingEntry)}</ul>` : nothing}
+        <p class="evidence">${groupBy(causes, "evidence").map(evidenceEntry)}</p>
+        ${symptoms.length > 0 ? html`<h3>Effects</h3><ul>${findingEntries(symptoms)}</ul>` : nothing}
       </div>
       <div>
-        <p>${advice}</p>
+        ${isAdviceRepeated ? nothing : html`<p>${advice}</p>`}
         ${commands}
-        <p class="muted small">See ${docs}</p>
+        ${isAdviceRepeated ? nothing : html`<p class="muted small">See ${docs}</p>`}
       </div>
     </li>`;
 }
 
-function findingEntry({ id, member, cause, evidence }) {
-  return html`<li class="finding">${chip(member)} ${cause}${evidence ? ` (${evidence})` : ""} ${idTag(id)}</li>`;
+function evidenceEntry(findings) {
+  return html`<span>${chips(findings)} ${findings[0].evidence}</span>`;
 }
 
-function chip(member) {
-  return member ? html`<span class="chip small">${member}</span>` : nothing;
+/** Lists each sentence once, with all members that report it. */
+function findingEntries(findings) {
+  return groupBy(findings, "cause").map((same) => {
+    const [{ id, cause }] = same;
+    const evidence = listDistinct(same, "evidence").join("; ");
+    return html`<li class="finding">${chips(same)} ${cause}${evidence ? ` (${evidence})` : ""} ${idTag(id)}</li>`;
+  });
+}
+
+function groupBy(findings, field) {
+  return [...Map.groupBy(findings, (finding) => finding[field]).values()];
+}
+
+function chips(findings) {
+  return listDistinct(findings, "member").map((member) => html`<span class="chip small">${member}</span> `);
 }
 
 function idTag(id) {

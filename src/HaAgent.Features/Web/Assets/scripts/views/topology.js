@@ -2,7 +2,7 @@
 
 import { html, nothing } from "../../vendor/lit-html.js";
 import { formatBytes, formatRole } from "../format.js";
-import { areWritesFailing, getWorstTone, listDistinct, listFaults } from "../health.js";
+import { areWritesFailing, getWorstTone, listDistinct, listFaults, listFindings } from "../health.js";
 import { icon } from "./icons.js";
 import { badge, panel } from "./parts.js";
 
@@ -37,10 +37,11 @@ function site({ name, members, outcome, is_tolerated: isTolerated }) {
 
 function applyFindings(member, cluster) {
   const faults = listFaults(cluster, member.name);
-  const upstream = faults.some(({ id }) => BROKEN_LINK_IDS.includes(id)) ? null : member.upstream;
+  const findings = listFindings(cluster).filter((finding) => finding.member === member.name);
+  const upstream = findings.some(({ id }) => BROKEN_LINK_IDS.includes(id)) ? null : member.upstream;
   const isWorking = member.role === "leader"
     ? member.state === "running" && !areWritesFailing(cluster)
-    : member.state === "streaming";
+    : member.state === "streaming" && upstream === member.upstream;
   return { ...markDemoted(member, cluster), faults, upstream, isWorking };
 }
 

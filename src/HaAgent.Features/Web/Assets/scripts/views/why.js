@@ -31,11 +31,11 @@ export function whyPanel({ cluster, showsRuleIds }) {
           <th scope="col">Why, and what it is doing</th>
         </tr>
       </thead>
-      <tbody>${members.map((member) => row(member, cluster))}</tbody>
+      <tbody>${members.map((member) => row(member, members, cluster))}</tbody>
     </table>`);
 }
 
-function row(member, cluster) {
+function row(member, members, cluster) {
   const verdict = VERDICTS[member.verdict];
   const faultTone = getWorstTone(listFaults(cluster, member.name));
   const listed = cluster.members.find(({ name }) => name === member.name);
@@ -52,7 +52,7 @@ function row(member, cluster) {
       <td class="why-detail">
         ${conditions.length > 0 ? conditions.map(failedCondition) : html`<p>${verdict.detail}</p>`}
         ${member.missing ? html`<p class="muted small">${member.missing}</p>` : nothing}
-        ${member.rule ? currentRule(member) : nothing}
+        ${member.rule ? currentRule(member, members) : nothing}
       </td>
     </tr>`;
 }
@@ -74,6 +74,8 @@ function failedCondition({ rule, condition, actual, limit }) {
     </div>`;
 }
 
-function currentRule({ rule, rule_description: description, reason }) {
-  return html`<p class="muted small">${ruleTag(rule, description)} ${reason}</p>`;
+function currentRule({ name, rule, rule_description: description, reason }, members) {
+  const first = members.find((member) => member.reason === reason);
+  const text = first.name === name ? reason : `The same as ${first.name}.`;
+  return html`<p class="muted small">${ruleTag(rule, description)} ${text}</p>`;
 }
