@@ -195,7 +195,8 @@ public sealed class OperationRunner(OperationSlot slot, LocalMember member, IOpe
             return;
         }
 
-        (_cleanedAt, _nextCleanUpAt) = ((records.GetVersion(slot), records.StateVersion), Now + RetryDelay);
+        _cleanedAt = (records.GetVersion(slot), records.StateVersion);
+        _nextCleanUpAt = Now + RetryDelay;
         var isClean = !IsReadable(cluster) || await host.CleanUpAsync(slot, records);
         if (!await UpdateStateAsync(cluster, cancellationToken) && isClean)
         {
@@ -254,7 +255,8 @@ public sealed class OperationRunner(OperationSlot slot, LocalMember member, IOpe
 
             if (current != version)
             {
-                (version, since) = (current, Now);
+                version = current;
+                since = Now;
             }
 
             // The DCS cannot write two keys at once, so the operation advances only when the state has followed it.

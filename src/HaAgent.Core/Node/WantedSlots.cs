@@ -176,7 +176,8 @@ internal static class WantedSlots
                 return name.ToSlotName();
             }
 
-            (name, tags) = (source.Name, source.Tags);
+            name = source.Name;
+            tags = source.Tags;
         }
 
         return null;

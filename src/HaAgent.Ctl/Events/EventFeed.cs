@@ -55,7 +55,9 @@ internal sealed class EventFeed(MemberClient api, CtlLog log, TimeProvider clock
                 log.Warning($"Member {PrintableText.Escape(source.Member.Name.Value)}: {problem}");
             }
 
-            (source.Request, source.Problem, source.Cursor) = (null, problem, page?.Cursor ?? source.Cursor);
+            source.Request = null;
+            source.Problem = problem;
+            source.Cursor = page?.Cursor ?? source.Cursor;
             pages.AddRange(page is null ? [] : [page]);
             IsIncomplete |= page is null && source.Member.RunsHaAgent;
         }

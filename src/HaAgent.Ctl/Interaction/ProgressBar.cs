@@ -23,7 +23,8 @@ internal sealed class ProgressBar(string name, TimeProvider clock)
     /// <param name="note">A problem to show after the progress, or null.</param>
     public void Update(long? done, long? total, string? note)
     {
-        (_total, _note) = (total, note);
+        _total = total;
+        _note = note;
 
         // A smaller count means that the copy has started again.
         if (done is not >= 0 || (_samples.Count > 0 && done < _samples[^1].Bytes))

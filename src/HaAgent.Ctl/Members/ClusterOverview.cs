@@ -40,7 +40,9 @@ internal sealed class ClusterOverview
 
     public ClusterOverview(string name, ClusterState cluster)
     {
-        (_name, _cluster, _config) = (name, cluster, ClusterConfig.From(cluster));
+        _name = name;
+        _cluster = cluster;
+        _config = ClusterConfig.From(cluster);
         _members = [.. cluster.Members.Select(member => new ListedMember(member, cluster, _config.Modes))];
         (Status, _problem) = Assess();
     }

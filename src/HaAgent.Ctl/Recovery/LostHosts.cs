@@ -31,7 +31,8 @@ internal sealed class LostHosts
             throw new CtlException($"This command needs etcd. Recover the quorum of {section} with its own tools.");
         }
 
-        (_context, _localApi) = (context, localApi);
+        _context = context;
+        _localApi = localApi;
         _configured = DcsFactory.ReadEndpoints(SettingValues.At(context.Settings.Configuration, section)).Urls;
         _lost = addresses is []
             ? throw new CtlException("Name each host that is switched off with --lost ADDRESS.")

@@ -35,7 +35,8 @@ internal sealed class CtlMemberClient : MemberClient
     public CtlMemberClient(CtlOptions settings, TimeProvider clock, CancellationToken cancellationToken)
         : base(clock, ConnectTimeout, $"haagentctl/{ProductVersion.Current}", maxResponseBytes: 4 << 20)
     {
-        (_settings, _cancellation) = (settings, cancellationToken);
+        _settings = settings;
+        _cancellation = cancellationToken;
         UseTls(MemberTls.CreateForCtl(settings));
         var retry = new RetryStrategyOptions
         {

@@ -114,12 +114,16 @@ internal sealed class KeyCache(NodeName self)
             {
                 change = _epoch == NoEpoch ? DcsChange.None : DcsChange.Other;
                 _aheadOfWatch.Clear();
-                (_epoch, _clusterId, _revision, _state) = (epoch, clusterId, 0, null);
+                _epoch = epoch;
+                _clusterId = clusterId;
+                _revision = 0;
+                _state = null;
             }
 
             if (epoch == _epoch && voters != _voters)
             {
-                (_voters, _state) = (voters, null);
+                _voters = voters;
+                _state = null;
             }
 
             if (epoch < _epoch || revision < _revision)

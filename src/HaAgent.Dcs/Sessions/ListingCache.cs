@@ -97,7 +97,8 @@ internal sealed class ListingCache(NodeName self, CacheFreshness freshness, Func
         long sequence;
         lock (_lock)
         {
-            (listing, sequence) = (_current, _sequence);
+            listing = _current;
+            sequence = _sequence;
         }
 
         // The renewal key is left out, so that a renewal does not wake the HA loop of every member.

@@ -59,7 +59,8 @@ internal sealed partial class OutageReporter(string product, string subject, Fun
             LogEnd(log, product, (getNow() - since).TotalSeconds);
         }
 
-        (_failingSince, _reportedAt) = (null, null);
+        _failingSince = null;
+        _reportedAt = null;
         _reportedCauses.Clear();
     }
 

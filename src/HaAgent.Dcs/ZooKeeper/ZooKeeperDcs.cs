@@ -29,7 +29,9 @@ internal sealed class ZooKeeperDcs : CachingDcs, IAgentDcs
     public ZooKeeperDcs(ZooKeeperConnection connection, NodeStore nodes)
         : base(connection, nodes.Cache.Keys)
     {
-        (_connection, _nodes, _lease) = (connection, nodes, new(connection));
+        _connection = connection;
+        _nodes = nodes;
+        _lease = new(connection);
         _leaderLock = new(connection, nodes, _lease, Ownership);
         _outages = new(Name, $"{Name} at {connection.Options.Address}", () => connection.Now, connection.Log);
         nodes.Session.Notified += WakeWatch;

@@ -81,15 +81,19 @@ internal sealed partial class LeaderChangeTracker(ServerStopTracker stops, ILogg
 
         LogNewLeader(view.Self, key.Name);
         var takeover = isNewKey && _hasReadDcs ? DetectTakeover(view, key) : null;
-        (LastKey, _lastLoss, _election) = (key, null, null);
+        LastKey = key;
+        _lastLoss = null;
+        _election = null;
         if (!cluster.Failover.IsPresent)
         {
-            (_request, _requestSearch) = (null, null);
+            _request = null;
+            _requestSearch = null;
         }
 
         if (cluster.LeaderMember is { } member && (LastLeader is null || HasLeaderRole(member)))
         {
-            (LastLeader, _firstLoss) = (member, null);
+            LastLeader = member;
+            _firstLoss = null;
         }
 
         return takeover;
@@ -105,7 +109,8 @@ internal sealed partial class LeaderChangeTracker(ServerStopTracker stops, ILogg
             return;
         }
 
-        (_firstLoss, _lastLoss) = (_firstLoss ?? loss, loss);
+        _firstLoss = _firstLoss ?? loss;
+        _lastLoss = loss;
         switch (loss.Cause)
         {
             case LockEndCause.Expired:
@@ -231,7 +236,8 @@ internal sealed partial class LeaderChangeTracker(ServerStopTracker stops, ILogg
     private void EndPromotion(PromotionTimes? times)
     {
         _promotion?.SetResult(times);
-        (_promotion, _writableAt) = (null, null);
+        _promotion = null;
+        _writableAt = null;
     }
 
     [LoggerMessage(

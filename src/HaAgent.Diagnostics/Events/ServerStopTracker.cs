@@ -142,8 +142,12 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
             LeaderStop = null;
         }
 
-        (_isServing, _wasPrimary, _lastServingAt, _lastPid) = (true, isPrimary, view.At, pid);
-        (_stop, _isCauseOpen) = (null, false);
+        _isServing = true;
+        _wasPrimary = isPrimary;
+        _lastServingAt = view.At;
+        _lastPid = pid;
+        _stop = null;
+        _isCauseOpen = false;
         _poolersPausedAt = view.Job switch
         {
             null => null,

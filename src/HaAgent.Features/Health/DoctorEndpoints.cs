@@ -39,7 +39,8 @@ internal sealed class DoctorEndpoints : IRestEndpoints
 
     public DoctorEndpoints(IDoctorSource source, StatusCache status, TimeProvider clock)
     {
-        (_status, _clock) = (status, clock);
+        _status = status;
+        _clock = clock;
         _diagnosis = CreateQuery(async () => status.Latest is { } latest ? await source.DiagnoseAsync(latest) : null);
         _blockers = CreateQuery(async () =>
             status.Latest is { } latest ? await source.FindBlockersAsync(latest) : null

@@ -79,14 +79,18 @@ internal sealed class ServerTerminator(DeadlineRecord record, ServerProcesses se
             );
         }
 
-        (IsTerminating, _wasKilled, _hasLoggedSurvivors, _delayAfterDeadline) = (false, false, false, null);
+        IsTerminating = false;
+        _wasKilled = false;
+        _hasLoggedSurvivors = false;
+        _delayAfterDeadline = null;
     }
 
     private void Terminate(long now)
     {
         if (!IsTerminating)
         {
-            (IsTerminating, _startedAt) = (true, now);
+            IsTerminating = true;
+            _startedAt = now;
         }
 
         // Send SIGKILL without waiting for the immediate shutdown if the lease has already expired (for example,

@@ -90,7 +90,8 @@ internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, IL
             [
                 .. _entries.Where(entry => entry.Sequence > after && entry.Matches(query)).TakeLast(query.Limit),
             ];
-            (cursor, problem) = (_lastSequence, DescribeProblem());
+            cursor = _lastSequence;
+            problem = DescribeProblem();
         }
 
         using var body = new MemoryStream(selected.Sum(entry => entry.Size) + 256);
@@ -251,7 +252,8 @@ internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, IL
             }
 
             // The file may end with a part of a line now.
-            (_writeProblem, _needsRewrite) = (problem, true);
+            _writeProblem = problem;
+            _needsRewrite = true;
             _retry?.Dispose();
             _retry = clock.CreateTimer(_ => FlushAsync(), state: null, RetryInterval, Timeout.InfiniteTimeSpan);
         }
@@ -281,7 +283,8 @@ internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, IL
             _entries.AddRange(events.Select(entry => new Entry(++_lastSequence, entry.Event, entry.Line)));
             _savedSequence = _lastSequence;
             _entries.AddRange(unsaved.Select(entry => entry with { Sequence = ++_lastSequence }));
-            (_isLoaded, _fileLength) = (true, Encoding.UTF8.GetByteCount(text));
+            _isLoaded = true;
+            _fileLength = Encoding.UTF8.GetByteCount(text);
             _needsRewrite |= damagedCount > 0 || text is [.., not '\n'];
             Trim();
             if (damagedCount > 0)
@@ -304,7 +307,8 @@ internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, IL
                 return;
             }
 
-            (isRewrite, _needsRewrite) = (_needsRewrite, false);
+            isRewrite = _needsRewrite;
+            _needsRewrite = false;
             entries = [.. _entries.Where(entry => isRewrite || entry.Sequence > _savedSequence)];
             _savedSequence = _lastSequence;
         }

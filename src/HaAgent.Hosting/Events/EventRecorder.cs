@@ -32,7 +32,9 @@ internal sealed class EventRecorder : IEventSink, IRequestJournal, IDisposable
 
     public EventRecorder(EventOptions options, EventSite site, MemberQuery query, TimeProvider clock, ILogger logger)
     {
-        (_site, _clock, _logger) = (site, clock, logger);
+        _site = site;
+        _clock = clock;
+        _logger = logger;
         Journal = new EventJournal(new EventJournalFile(options.File ?? site.DefaultFile), clock, logger);
         Notebook = new EventNotebook(clock);
         Routing = new RoutingProgress(clock);

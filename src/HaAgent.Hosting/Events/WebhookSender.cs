@@ -44,7 +44,9 @@ internal sealed class WebhookSender : IDisposable
     /// <exception cref="ConfigurationException">The CA file is unusable.</exception>
     public WebhookSender(WebhookOptions options, string scope, TimeProvider clock, ILogger logger)
     {
-        (_scope, _clock, _logger) = (scope, clock, logger);
+        _scope = scope;
+        _clock = clock;
+        _logger = logger;
         _endpoint = CreateEndpoint(options);
         _queue = Channel.CreateBounded<ClusterEvent>(
             new BoundedChannelOptions(QueueLength) { FullMode = BoundedChannelFullMode.DropOldest },

@@ -190,7 +190,9 @@ internal sealed class GuardSupervisor : IDisposable
     /// </summary>
     private bool MonitorUntilShutdown(GuardProcess guard)
     {
-        var (lastGuardPoll, lastCheck, missedPolls) = (_deadlineRecord.GuardLastCheckAt, Now, 0);
+        var lastGuardPoll = _deadlineRecord.GuardLastCheckAt;
+        var lastCheck = Now;
+        var missedPolls = 0;
         var hasTerminatedOthers = false;
         while (!_stop.IsSet)
         {
@@ -207,7 +209,8 @@ internal sealed class GuardSupervisor : IDisposable
 
             var (now, guardPoll) = (Now, _deadlineRecord.GuardLastCheckAt);
             missedPolls = guardPoll != lastGuardPoll || now - lastCheck > LateCheckThreshold ? 0 : missedPolls + 1;
-            (lastGuardPoll, lastCheck) = (guardPoll, now);
+            lastGuardPoll = guardPoll;
+            lastCheck = now;
             if (missedPolls == MaxMissedPolls)
             {
                 GuardLog.Hung(_log, guard.Pid, (CheckInterval * MaxMissedPolls).TotalSeconds);

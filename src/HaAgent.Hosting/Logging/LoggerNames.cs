@@ -22,7 +22,8 @@ internal static class LoggerNames
         {
             if (FindCategory(name) is { } prefix && prefix.Length >= matchedLength && IsPrefixOf(prefix, category))
             {
-                (level, matchedLength) = (configured, prefix.Length);
+                level = configured;
+                matchedLength = prefix.Length;
             }
         }
 

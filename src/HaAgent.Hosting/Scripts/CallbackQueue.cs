@@ -157,7 +157,8 @@ internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<P
                 blocker = _worker ?? (_reloadRunner.Completion.IsCompleted ? null : _reloadRunner.Completion);
                 if (blocker is null)
                 {
-                    (entry, _pendingReload) = (_pendingReload, null);
+                    entry = _pendingReload;
+                    _pendingReload = null;
                     if (entry is null)
                     {
                         _reloadWorker = null;

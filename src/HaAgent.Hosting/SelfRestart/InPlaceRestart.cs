@@ -86,7 +86,9 @@ internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger l
         }
 
         var check = _check;
-        (_isRequested, _check, _loggedObstacle) = (false, null, null);
+        _isRequested = false;
+        _check = null;
+        _loggedObstacle = null;
         var problem = check.Result ?? NetworkCapabilities.WithInheritance(Execute);
         SelfRestartLog.Refused(logger, ProductVersion.Current, problem);
     }

@@ -212,7 +212,8 @@ internal sealed class SettingsSource : ISettingsSource
             if (!_isSaved || (_dcsDocument is not null && catalog != _catalog))
             {
                 var isCatalogNew = catalog != _catalog;
-                (_isSaved, _catalog) = (true, catalog);
+                _isSaved = true;
+                _catalog = catalog;
                 _backgroundTask = RunAfterAsync(_backgroundTask, () =>
                 {
                     RecheckAndSave(isCatalogNew);

@@ -74,7 +74,8 @@ public static class JsonInput
         }
         catch (EncoderFallbackException)
         {
-            (root, problem) = (default, "the text holds an unpaired surrogate");
+            root = default;
+            problem = "the text holds an unpaired surrogate";
             return false;
         }
     }

@@ -72,7 +72,8 @@ public static class ProgressMonitor
             var activity = await probe.SampleAsync();
             if (activity == WorkActivity.Progressing)
             {
-                (withoutProgress, idle) = (TimeSpan.Zero, TimeSpan.Zero);
+                withoutProgress = TimeSpan.Zero;
+                idle = TimeSpan.Zero;
                 probe.Report(stall: null);
                 continue;
             }

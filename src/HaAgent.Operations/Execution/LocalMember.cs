@@ -64,7 +64,10 @@ public sealed class LocalMember(
     internal async Task CatchUpAsync(ClusterOperation operation, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var startedAt = Now;
-        var (leader, target, replayed, deadline) = (NodeName.None, Lsn.Unknown, Lsn.Unknown, Now + timeout);
+        var leader = NodeName.None;
+        var target = Lsn.Unknown;
+        var replayed = Lsn.Unknown;
+        var deadline = Now + timeout;
         while (!IsLeader)
         {
             if (Status.Cluster?.LeaderMember is { Position.IsKnown: true } current && current.Name != leader)
@@ -84,7 +87,8 @@ public sealed class LocalMember(
             var isCopying = Status.View?.Job?.Spec is JobSpec.Discard or JobSpec.BaseBackup;
             if (isCopying || sql?.Replayed > replayed || Status.Postgres.Startup?.AdvancedAt + timeout > deadline)
             {
-                (replayed, deadline) = (sql?.Replayed ?? replayed, Now + timeout);
+                replayed = sql?.Replayed ?? replayed;
+                deadline = Now + timeout;
             }
 
             await DelayOrFailAsync(deadline, "the replica does not catch up with the leader", cancellationToken);

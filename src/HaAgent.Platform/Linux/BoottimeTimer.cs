@@ -37,7 +37,8 @@ public sealed unsafe class BoottimeTimer : IDisposable
     {
         var timerSpec = stackalloc long[4];
         (timerSpec[0], timerSpec[1]) = (0, 0); // it_interval: zero makes this a one-shot timer
-        (timerSpec[2], timerSpec[3]) = (instant / 1_000_000_000, instant % 1_000_000_000);
+        timerSpec[2] = instant / 1_000_000_000;
+        timerSpec[3] = instant % 1_000_000_000;
         _ = Libc.timerfd_settime(_descriptor, Libc.TFD_TIMER_ABSTIME, timerSpec, null);
     }
 

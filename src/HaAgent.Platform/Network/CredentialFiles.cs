@@ -162,7 +162,8 @@ public sealed partial class CredentialFiles
             {
                 var content = read();
                 Value = content.Equals(_content) ? Value : parse(content, Value);
-                (_content, Error) = (content, null);
+                _content = content;
+                Error = null;
             }
             catch (ConfigurationException e)
             {

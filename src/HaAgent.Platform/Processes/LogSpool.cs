@@ -116,7 +116,8 @@ public sealed class LogSpool(string path) : IDisposable
         SkipTo(count);
         if (Libc.fallocate(descriptor, Libc.FALLOC_FL_COLLAPSE_RANGE, 0, count) == 0)
         {
-            (_position, _holeLength) = (_position - count, 0);
+            _position = _position - count;
+            _holeLength = 0;
             SavePosition();
         }
         else if (Libc.fallocate(descriptor, Libc.FALLOC_FL_PUNCH_HOLE | Libc.FALLOC_FL_KEEP_SIZE, 0, count) == 0)
@@ -134,7 +135,8 @@ public sealed class LogSpool(string path) : IDisposable
     {
         SkipTo(RandomAccess.GetLength(file));
         RandomAccess.SetLength(file, 0);
-        (_position, _holeLength) = (0, 0);
+        _position = 0;
+        _holeLength = 0;
         SavePosition();
     }
 
@@ -159,7 +161,9 @@ public sealed class LogSpool(string path) : IDisposable
         {
             var file = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
             _file?.Dispose();
-            (_file, _fileId, _holeLength) = (file, id, 0);
+            _file = file;
+            _fileId = id;
+            _holeLength = 0;
             _position = ReadSavedPosition();
         }
 

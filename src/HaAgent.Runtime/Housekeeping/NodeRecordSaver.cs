@@ -126,11 +126,9 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
             NewerHistory(loop.Logger);
         }
 
-        (_rollback, _wasDataBehind, _hadNewerHistory) = (
-            rollback,
-            data.WalEndIfBehind is not null,
-            data.Record.HasNewerHistory
-        );
+        _rollback = rollback;
+        _wasDataBehind = data.WalEndIfBehind is not null;
+        _hadNewerHistory = data.Record.HasNewerHistory;
     }
 
     [LoggerMessage(

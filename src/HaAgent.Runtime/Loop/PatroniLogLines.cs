@@ -57,7 +57,9 @@ internal sealed class PatroniLogLines(ILogger logger)
     /// </summary>
     private void LogYield(NodeView view, Reason reason)
     {
-        var (peer, localLsn, peerLsn) = (reason.Facts.Node, reason.Facts.LocalLsn, reason.Facts.OtherLsn);
+        var peer = reason.Facts.Node;
+        var localLsn = reason.Facts.LocalLsn;
+        var peerLsn = reason.Facts.OtherLsn;
         if (reason.Id == ReasonId.PeerIsAhead && peerLsn > localLsn)
         {
             LoopLog.PeerIsAhead(logger, peer);

@@ -61,7 +61,8 @@ internal sealed class TimingMarginMonitor(LoopServices loop, LoopMeter meter)
     public void Check(NodeView view)
     {
         var (renewal, stall) = (_longestRenewal, _longestStall);
-        (_longestRenewal, _longestStall) = (TimeSpan.Zero, TimeSpan.Zero);
+        _longestRenewal = TimeSpan.Zero;
+        _longestStall = TimeSpan.Zero;
         var margin = LeaseTimes.GetRenewalMargin(view.LeaseTiming);
         if (stall > margin * WarningFraction)
         {

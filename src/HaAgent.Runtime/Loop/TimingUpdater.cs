@@ -54,7 +54,9 @@ internal sealed class TimingUpdater(HaLoopDependencies dependencies, NodeContext
     /// <summary>Logs the effect of a DCS whose leases do not last exactly <c>ttl</c>, whenever that changes.</summary>
     private void LogLeaseTiming(NodeView view)
     {
-        var (settings, lease, expiry) = (view.Settings.Timing, view.LeaseTiming, view.LeaseExpiry);
+        var settings = view.Settings.Timing;
+        var lease = view.LeaseTiming;
+        var expiry = view.LeaseExpiry;
         if (_lastLoggedLease == (settings, lease, expiry))
         {
             return;

@@ -79,6 +79,7 @@ internal sealed class RecreatedSlotReporter(IDcs dcs, ILogger logger)
             SlotLog.LossUnacknowledged(logger, slot.Name, slot.Member, slot.At);
         }
 
-        (_logged, _nextReminder) = (slots, view.At + ReminderInterval);
+        _logged = slots;
+        _nextReminder = view.At + ReminderInterval;
     }
 }

@@ -42,7 +42,10 @@ internal sealed class ServiceRegistrar : IServiceRegistry
     /// </param>
     public ServiceRegistrar(ConsulClient client, Func<ServiceInstance?> describe, TimeProvider clock, ILogger log)
     {
-        (_client, _describe, _clock, _log) = (client, describe, clock, log);
+        _client = client;
+        _describe = describe;
+        _clock = clock;
+        _log = log;
         _abort = new CancellationTokenSource(Timeout.InfiniteTimeSpan, clock);
         _api = new ServiceApi(client, _abort.Token);
         _worker = Task.Run(RunAsync);
@@ -146,7 +149,8 @@ internal sealed class ServiceRegistrar : IServiceRegistry
         var (goal, service) = ReadGoal();
         if (goal != _goal)
         {
-            (_goal, _dueAt) = (goal, Now);
+            _goal = goal;
+            _dueAt = Now;
             _updater = new ServiceUpdater(_api, _client.Options, service, _log);
         }
     }

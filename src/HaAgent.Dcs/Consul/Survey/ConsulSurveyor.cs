@@ -39,7 +39,9 @@ internal sealed class ConsulSurveyor(ConsulConnection connection, CancellationTo
             GetAsync("status/peers"),
             GetAsync("agent/members")
         );
-        var (read, peerReply, memberReply) = (replies[0], replies[1], replies[2]);
+        var read = replies[0];
+        var peerReply = replies[1];
+        var memberReply = replies[2];
         var members = memberReply.Parse(ConsulSurveyJson.Default.GossipMemberArray).Value ?? [];
         var peers = peerReply.Parse(ConsulSurveyJson.Default.StringArray).Value ?? [];
         var availability = read.Error?.Kind switch

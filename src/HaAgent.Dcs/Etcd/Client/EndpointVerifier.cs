@@ -50,7 +50,8 @@ internal sealed class EndpointVerifier(EtcdConnection connection, DcsMark record
             attempt.Endpoint.Relation = EtcdRelation.Same;
         }
 
-        (_initializeKey, _hasSeenCluster) = (initializeKey, true);
+        _initializeKey = initializeKey;
+        _hasSeenCluster = true;
         return null;
     }
 
@@ -128,7 +129,8 @@ internal sealed class EndpointVerifier(EtcdConnection connection, DcsMark record
             _comparedCluster = cluster;
             foreach (var other in others.Where(other => other.Relation == EtcdRelation.Same))
             {
-                (other.Relation, other.NextComparisonAt) = (EtcdRelation.Unknown, Instant.Zero);
+                other.Relation = EtcdRelation.Unknown;
+                other.NextComparisonAt = Instant.Zero;
             }
         }
 

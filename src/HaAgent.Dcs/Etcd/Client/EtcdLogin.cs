@@ -161,7 +161,9 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, DcsNotices n
         {
             // A reload during the login may have changed the configured credentials again. Those stay pending.
             var configuredUser = _pendingUser ?? _user;
-            (_user, _token, _error) = (pendingUser, accepted.Token, null);
+            _user = pendingUser;
+            _token = accepted.Token;
+            _error = null;
             _pendingUser = configuredUser == pendingUser ? null : configuredUser;
         }
 

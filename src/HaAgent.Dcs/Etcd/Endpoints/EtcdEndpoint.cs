@@ -57,7 +57,8 @@ internal sealed class EtcdEndpoint(Uri address, Func<Uri, IGrpcChannel> connect)
             // Only the first report counts, so that a server that reports nothing else is eventually left.
             if (isLeaderChange && !_isLeaderChangeRepeated)
             {
-                (_leaderChangedAt, _isLeaderChangeRepeated) = (at, true);
+                _leaderChangedAt = at;
+                _isLeaderChangeRepeated = true;
             }
         }
     }

@@ -161,7 +161,8 @@ internal sealed class EtcdEndpoints : IDisposable
             }
 
             var kept = discoversMembers ? _addresses : [_current.Address];
-            (_configured, _addresses) = (configured, [.. kept.Union(configured)]);
+            _configured = configured;
+            _addresses = [.. kept.Union(configured)];
             _serverCount = discoversMembers ? _serverCount : _addresses.Length;
         }
     }

@@ -95,7 +95,8 @@ internal sealed class EtcdLeaderLock(
     /// </remarks>
     public async Task<WriteOutcome> ReleaseAsync(DcsCall call)
     {
-        (_createRevision, _tenure) = (null, null);
+        _createRevision = null;
+        _tenure = null;
         using var ownWrite = _cache.BeginOwnWrite(DcsKeys.Leader, value: null);
         var cached = _cache.Find(DcsKeys.Leader);
         if (HasOwnName(cached) && MayBelongToOtherAgent(cached))
@@ -162,7 +163,8 @@ internal sealed class EtcdLeaderLock(
 
         if (result.Outcome == LeaseOutcome.NotHeld)
         {
-            (_createRevision, _tenure) = (null, null);
+            _createRevision = null;
+            _tenure = null;
         }
 
         return result;
@@ -224,7 +226,8 @@ internal sealed class EtcdLeaderLock(
     /// </summary>
     private Task<LeaseResult> StartTenureAsync(Func<long, TxnRequest> buildTransaction, DcsCall call)
     {
-        (_createRevision, _tenure) = (null, null);
+        _createRevision = null;
+        _tenure = null;
         var usedLeases = new HashSet<LeaseId>();
         return RunAsync(
             async attempt =>

@@ -74,11 +74,9 @@ internal sealed class KubernetesJoinCheck(ObjectStore store) : IJoinCheck
 
     private async Task<string?> CheckPermissionsAsync(DcsCall call)
     {
-        var (resource, leader, pod) = (
-            store.Options.Resource,
-            store.Current[StateObject.Leader],
-            store.Options.Self.Value
-        );
+        var resource = store.Options.Resource;
+        var leader = store.Current[StateObject.Leader];
+        var pod = store.Options.Self.Value;
         var problems = await Task.WhenAll(
             TryAsync(HttpMethod.Patch, $"pods/{pod}?dryRun=All", store.CreateBody(pod), call),
             TryAsync(HttpMethod.Patch, $"{resource}/{leader.Name}?dryRun=All", store.CreateBody(leader.Name), call)

@@ -104,7 +104,8 @@ internal sealed class ZooKeeperConnection(
             }
 
             var encrypted = new SslStream(stream);
-            (stream, tls.TargetHost) = (encrypted, server.IdnHost);
+            stream = encrypted;
+            tls.TargetHost = server.IdnHost;
             await encrypted.AuthenticateAsClientAsync(tls, timeout).ConfigureAwait(false);
             return encrypted;
         }

@@ -126,7 +126,8 @@ internal sealed class ZooKeeperSession
             // The next ZooKeeper leader would forget a change of an existing session's timeout.
             if (_requested != _connection.Timing.Ttl)
             {
-                (_grant, _requested) = (null, _connection.Timing.Ttl);
+                _grant = null;
+                _requested = _connection.Timing.Ttl;
             }
 
             var isUsable =

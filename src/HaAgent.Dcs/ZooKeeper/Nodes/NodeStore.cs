@@ -123,7 +123,8 @@ internal sealed class NodeStore(ZooKeeperConnection connection, ZooKeeperSession
                 transaction.Expect(DcsKeys.Leader).Expect(RenewalRecord.KeyName);
             }
 
-            (var earlier, unconfirmed) = (unconfirmed, listing);
+            var earlier = unconfirmed;
+            unconfirmed = listing;
             var isApplied = await CommitAsync(channel, transaction.Set(name, value).Request);
             unconfirmed = earlier;
             return isApplied ? WriteOutcome.Written : null;

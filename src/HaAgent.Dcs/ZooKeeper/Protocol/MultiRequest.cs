@@ -74,7 +74,9 @@ internal sealed class MultiRequest
 
     private static NodeResult ParseResult(NodeResult result, JuteReader response)
     {
-        var (type, isEnd, _) = ((ZooKeeperOp)response.ReadInt32(), response.ReadBoolean(), response.ReadInt32());
+        var type = (ZooKeeperOp)response.ReadInt32();
+        var isEnd = response.ReadBoolean();
+        var _ = response.ReadInt32();
         if (isEnd || (type != result.Operation && type != ZooKeeperOp.Error))
         {
             throw ZooKeeperException.Malformed();

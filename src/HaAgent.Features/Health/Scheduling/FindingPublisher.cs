@@ -90,7 +90,8 @@ internal sealed partial class FindingPublisher(
             LogFinding(_logger, printable, printable.DescribeRemedy());
         }
 
-        (_previous, statuses.CheckFindings) = (current, lasting);
+        _previous = current;
+        statuses.CheckFindings = lasting;
     }
 
     /// <summary>The HA loop logs why it waits, but not the command that ends the wait.</summary>

@@ -63,7 +63,8 @@ internal sealed class ScheduledCheck(NodeCheck check, TimeProvider clock)
             if (!check.AppliesTo(context))
             {
                 // The last findings will be outdated when the check applies again, as after two switchovers.
-                (_lastStart, _findings) = (null, null);
+                _lastStart = null;
+                _findings = null;
             }
             else if (_run.IsCompleted)
             {

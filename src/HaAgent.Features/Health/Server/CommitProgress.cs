@@ -75,7 +75,8 @@ internal sealed class CommitProgress
             var commits = _errorsSince.Count == 0 ? counter - _counter : _advancesDespiteErrors;
             if (_hasAdvanced || commits >= MinSteadyCommits)
             {
-                (_steadyAt, _advancesDespiteErrors) = (now, 0);
+                _steadyAt = now;
+                _advancesDespiteErrors = 0;
             }
 
             _advancedAt = now;

@@ -129,7 +129,10 @@ internal static class SettingChecks
         """,
         (row, member) =>
         {
-            var (name, file, missing, installed) = ($"{row[0]}", $"{row[1]}", row[2], (string?)row[3]);
+            var name = $"{row[0]}";
+            var file = $"{row[1]}";
+            var missing = row[2];
+            var installed = (string?)row[3];
             var (severity, effect) =
                 name == "shared_preload_libraries"
                     ? (Severity.Warning, "PostgreSQL cannot start with it")

@@ -178,7 +178,9 @@ internal static partial class StorageChecks
 
     private static Finding? JudgeArchiver(object?[] row, CheckedMember member)
     {
-        var (command, failedFile, waitingFiles) = ((string?)row[1], (string?)row[2], (long)row[3]!);
+        var command = (string?)row[1];
+        var failedFile = (string?)row[2];
+        var waitingFiles = (long)row[3]!;
         var (delay, sinceSuccess) = (waitingFiles > 0 ? (double)row[4]! : 0, (double?)row[5]);
         var progress = sinceSuccess is { } age
             ? $"the last file was archived {FormatSeconds(age)} ago"
@@ -211,8 +213,13 @@ internal static partial class StorageChecks
 
     private static Finding? JudgeSlot(object?[] row, CheckedMember member)
     {
-        var (name, type, isActive, isLost) = ($"{row[0]}", row[1], row[2] is true, row[3] is true);
-        var (retained, maxWalBytes, inRecovery) = ((long)row[4]!, (long)row[5]!, row[6] is true);
+        var name = $"{row[0]}";
+        var type = row[1];
+        var isActive = row[2] is true;
+        var isLost = row[3] is true;
+        var retained = (long)row[4]!;
+        var maxWalBytes = (long)row[5]!;
+        var inRecovery = row[6] is true;
         var owner = member.Members.FirstOrDefault(other => other.Name.ToSlotName() == name);
         var slot = $"the {(isActive ? "active" : "inactive")} {type} slot {name}";
         var (advice, command) = AdviseOnSlot(name, isActive, member);

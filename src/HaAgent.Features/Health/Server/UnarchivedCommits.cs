@@ -51,7 +51,8 @@ internal sealed class UnarchivedCommits(string walDirectory)
         var wal = new WalRecordReader(segment);
         if (segment != _segment || _record is null)
         {
-            (_segment, _record) = (segment, wal.FindFirst(new Lsn(segment.Start)));
+            _segment = segment;
+            _record = wal.FindFirst(new Lsn(segment.Start));
         }
 
         var limit = new Lsn(segment.Start + ((ulong)segment.Size * MaxSearchedSegments));

@@ -22,7 +22,8 @@ internal sealed class DeposedLeaderDetector
             return null;
         }
 
-        (var former, _leader) = (_leader, cluster.LeaderMember);
+        var former = _leader;
+        _leader = cluster.LeaderMember;
         if (former is null || cluster.IsUnlocked || cluster.LeaderName == former.Name)
         {
             return null;

@@ -57,7 +57,8 @@ internal sealed class AddressWithdrawal(IPAddress address, ILogger logger) : IDi
     public void StopRefusing()
     {
         _socket?.Dispose();
-        (_socket, EndsAt) = (null, Instant.Never);
+        _socket = null;
+        EndsAt = Instant.Never;
     }
 
     public void Dispose() => StopRefusing();

@@ -137,7 +137,8 @@ internal sealed class FloatingAddress(FloatingIpOptions options, TimeProvider cl
         }
 
         _withdrawal.StopRefusing();
-        (IsHeld, _isOwner) = (true, true);
+        IsHeld = true;
+        _isOwner = true;
         FloatingIpLog.Added(logger, options.Address, options.Interface);
         return true;
     }
@@ -172,7 +173,8 @@ internal sealed class FloatingAddress(FloatingIpOptions options, TimeProvider cl
         }
 
         KernelAddresses.Set(options.Address, index, seconds);
-        (_expiresAt, GoneBy) = (now + TimeSpan.FromSeconds(seconds), deadline);
+        _expiresAt = now + TimeSpan.FromSeconds(seconds);
+        GoneBy = deadline;
         return true;
     }
 
@@ -184,7 +186,9 @@ internal sealed class FloatingAddress(FloatingIpOptions options, TimeProvider cl
             _withdrawal.Start(index, Now);
         }
 
-        (IsHeld, _expiresAt, GoneBy) = (false, Instant.Zero, Instant.Zero);
+        IsHeld = false;
+        _expiresAt = Instant.Zero;
+        GoneBy = Instant.Zero;
     }
 
     private NeighborDiscovery OpenNeighbors(int index)

@@ -33,7 +33,9 @@ internal sealed class FloatingIpService : IFloatingIp
 
     public FloatingIpService(StatusCache statusCache, RoutingProgress routing, TimeProvider clock, ILogger logger)
     {
-        (_routing, _clock, _logger) = (routing, clock, logger);
+        _routing = routing;
+        _clock = clock;
+        _logger = logger;
         statusCache.Published += OnPublished;
     }
 

@@ -95,7 +95,8 @@ internal sealed class NeighborDiscovery(IPAddress address, int interfaceIndex) :
         {
             var owners = (_socket?.Receive() ?? []).Select(EthernetFrames.FindOwner).OfType<byte[]>();
             OtherOwner = owners.Where(mac => !IsLocal(mac)).Select(Format).FirstOrDefault();
-            (_probesSent, _checkedAt) = (0, now);
+            _probesSent = 0;
+            _checkedAt = now;
             return;
         }
 

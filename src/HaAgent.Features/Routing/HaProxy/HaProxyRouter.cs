@@ -63,7 +63,8 @@ internal sealed class HaProxyRouter(
         {
             _stop?.Cancel();
             _stop?.Dispose();
-            (_stop, _isDisposed) = (null, true);
+            _stop = null;
+            _isDisposed = true;
         }
 
         await _run;

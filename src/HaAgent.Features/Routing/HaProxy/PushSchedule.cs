@@ -55,7 +55,8 @@ internal sealed class PushSchedule(ImmutableArray<HaProxyBackend> backends, Memb
             {
                 var until = member.Name == self.Name ? Instant.Never : now + RepeatPeriod;
                 _pending[key] = new Entry(new RoutePush(backend, member, state == RouteState.Up), until);
-                (hasChanged, ChangedAt) = (true, now);
+                hasChanged = true;
+                ChangedAt = now;
             }
             else if (state != RouteState.Unknown && previous.TryGetValue(key, out var entry) && now < entry.Until)
             {
@@ -89,7 +90,9 @@ internal sealed class PushSchedule(ImmutableArray<HaProxyBackend> backends, Memb
     {
         if (_takeovers.Observe(status.Cluster) is { } deposed && !RouteRules.IsDcsOutdated(status))
         {
-            (Deposed, _deposedAt, ChangedAt) = (deposed, now, now);
+            Deposed = deposed;
+            _deposedAt = now;
+            ChangedAt = now;
             return true;
         }
 

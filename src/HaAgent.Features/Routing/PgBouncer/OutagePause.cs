@@ -77,7 +77,8 @@ internal sealed class OutagePause(
             return;
         }
 
-        (_paused, _expiresAt) = ([.. Paused.Union(names)], context.Now + Limit);
+        _paused = [.. Paused.Union(names)];
+        _expiresAt = context.Now + Limit;
         try
         {
             // The mark lets the leader resume the databases if this process dies.

@@ -139,7 +139,9 @@ public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, T
     public async Task ReconnectAsync(CancellationToken cancellationToken)
     {
         var (old, oldInput) = (_session, _input);
-        (_session, _input, _reconnectAt) = (null, null, Instant.Zero);
+        _session = null;
+        _input = null;
+        _reconnectAt = Instant.Zero;
         try
         {
             await ExecuteAsync([], [], cancellationToken);
@@ -147,7 +149,9 @@ public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, T
         }
         catch (PgBouncerException e) when (e.InnerException is OperationCanceledException)
         {
-            (_session, _input, old) = (old, oldInput, null);
+            _session = old;
+            _input = oldInput;
+            old = null;
             throw;
         }
         finally
@@ -383,7 +387,8 @@ public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, T
     {
         if (_session is { } session)
         {
-            (_session, _input) = (null, null);
+            _session = null;
+            _input = null;
             await session.DisposeAsync();
         }
     }

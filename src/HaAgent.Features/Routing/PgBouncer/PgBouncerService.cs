@@ -209,7 +209,8 @@ internal sealed class PgBouncerService : IConnectionPoolers, IReloadable, IAsync
                 await _context.RunInBackground(async () =>
                     Publish(current is null ? null : await current.UpdateAsync(stopping))
                 );
-                (LocalProblem, LocalLogFile) = (current?.Problem, current?.LogFile);
+                LocalProblem = current?.Problem;
+                LocalLogFile = current?.LogFile;
                 await WaitForNextProbeAsync(repointer, stopping);
             }
         }

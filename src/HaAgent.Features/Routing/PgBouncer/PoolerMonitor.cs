@@ -145,7 +145,8 @@ internal sealed class PoolerMonitor(
         if (!hasSameAddresses || !ReferenceEquals(options, _consoleOptions))
         {
             await Task.WhenAll(_consoles.Select(console => console.DisposeAsync().AsTask()));
-            (_consoles, _consoleOptions) = (wanted, options);
+            _consoles = wanted;
+            _consoleOptions = options;
         }
     }
 

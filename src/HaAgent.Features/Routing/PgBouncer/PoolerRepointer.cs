@@ -169,7 +169,8 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
                 await Outage.FinishAsync();
             }
 
-            (_hasFileChanged, _mayReloadAt) = (false, context.Now + ReloadRetryInterval);
+            _hasFileChanged = false;
+            _mayReloadAt = context.Now + ReloadRetryInterval;
             var before = databases.Select(database => (database.Name, database.Server));
             databases = await _console.GetDatabasesAsync(cancellationToken);
             var moved = databases.ExceptBy(before, database => (database.Name, database.Server));
@@ -186,7 +187,8 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
         if (_applied != target)
         {
             _mayUseFormerLeader |= _applied is not null && _applied.Name != target.Name;
-            (_applied, _repointedAt) = (target, context.Now);
+            _applied = target;
+            _repointedAt = context.Now;
             PgBouncerLog.Repointed(context.Logger, address, target.Name, target.Server);
         }
 

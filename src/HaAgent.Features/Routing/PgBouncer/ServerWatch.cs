@@ -25,7 +25,9 @@ internal sealed class ServerWatch : IAsyncDisposable
     /// <param name="onChange">Called on the thread pool after <see cref="IsDown"/> has changed.</param>
     public ServerWatch(SqlAddress server, PoolerContext context, Action onChange)
     {
-        (Server, _context, _onChange) = (server, context, onChange);
+        Server = server;
+        _context = context;
+        _onChange = onChange;
         _watching = context.RunInBackground(WatchAsync);
     }
 

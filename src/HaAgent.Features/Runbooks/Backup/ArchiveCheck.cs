@@ -44,7 +44,8 @@ internal sealed class ArchiveCheck(ServerClient context, BackupTool tool)
         {
             if (backlog < smallest)
             {
-                (smallest, deadline) = (backlog, context.Now + Timeout);
+                smallest = backlog;
+                deadline = context.Now + Timeout;
             }
 
             if (context.Now > deadline)

@@ -216,7 +216,8 @@ public sealed partial class BackupTool : IBackups
         )
         {
             // A full backup that the operator has not asked for must not expire an older one.
-            (type, mayExpire) = (BackupType.Full, false);
+            type = BackupType.Full;
+            mayExpire = false;
             warning = $"a full backup was taken instead, because files of {incomplete} are missing or truncated";
         }
 

@@ -85,7 +85,8 @@ internal sealed class RestoredServer(ServerSettings context, BackupTool tool, Pr
         values["archive_mode"] = values
             .GetValueOrDefault("archive_mode", "off")
             .Replace("always", "on", StringComparison.OrdinalIgnoreCase);
-        (values["wal_recycle"], values["wal_keep_size"]) = ("off", "0");
+        values["wal_recycle"] = "off";
+        values["wal_keep_size"] = "0";
         return values;
     }
 

@@ -65,7 +65,9 @@ internal sealed class CommitSearch(ArchiveReader archive, WalPosition end, DateT
         CancellationToken cancellationToken
     )
     {
-        var (reader, position, oldest) = (new WalRecordReader(wal), start, start);
+        var reader = new WalRecordReader(wal);
+        var position = start;
+        var oldest = start;
         WalRecord? last = null;
         for (var segment = start; await FetchAsync(wal, segment, cancellationToken); segment += wal.Size)
         {
@@ -79,7 +81,8 @@ internal sealed class CommitSearch(ArchiveReader archive, WalPosition end, DateT
 
                 if (record is not null)
                 {
-                    (last, position) = (record.CommittedAt is null ? last : record, record.End.Value);
+                    last = record.CommittedAt is null ? last : record;
+                    position = record.End.Value;
                 }
                 else if (position % wal.PageSize == 0 && wal.ReadPage(position) is { ContinuesRecord: true } page)
                 {

@@ -43,7 +43,9 @@ internal sealed class PointInTimeRestore : ICutoverData
 
     public PointInTimeRestore(ServerStorage context, BackupTool tool, ClusterOperation operation)
     {
-        (_context, _tool, _target) = (context, tool, operation.Request.Target ?? new());
+        _context = context;
+        _tool = tool;
+        _target = operation.Request.Target ?? new();
         _exchange = new(context, operation.Generation);
         _server = new(context, _exchange.New);
         _restored = new(context, tool, _server);
@@ -363,7 +365,8 @@ internal sealed class PointInTimeRestore : ICutoverData
     {
         var values = _restored.Prepare(new(Timeline: timeline.Value));
         values.Remove("recovery_target_name");
-        (values["recovery_target"], values["recovery_target_action"]) = ("immediate", "shutdown");
+        values["recovery_target"] = "immediate";
+        values["recovery_target_action"] = "shutdown";
         await RecoverAsync(values, cancellationToken);
         if (!_server.Log.Contains("shutdown at recovery target", StringComparison.Ordinal))
         {

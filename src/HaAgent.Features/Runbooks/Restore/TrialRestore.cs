@@ -33,7 +33,9 @@ public sealed class TrialRestore
 
     internal TrialRestore(ServerStorage context, BackupTool tool, JsonObject settings)
     {
-        (_context, _tool, _settings) = (context, tool, settings);
+        _context = context;
+        _tool = tool;
+        _settings = settings;
         _parent = BackupSchema.ScratchDirectory.Read(settings) ?? Path.GetDirectoryName(context.DataDirectory)!;
 
         // Members may share the parent, and so may other users, who must not be able to predict the name.

@@ -64,7 +64,9 @@ internal sealed class ClientConnection : ConnectionContext
     /// <summary>Registers the connection in the table, which evicts connections if a limit is now exceeded.</summary>
     public ClientConnection(Socket socket, ConnectionTable table, HttpServerOptions options)
     {
-        (_socket, _table, _options) = (socket, table, options);
+        _socket = socket;
+        _table = table;
+        _options = options;
         ConnectionClosed = _aborted.Token;
         RemoteEndPoint = socket.RemoteEndPoint;
         Address = GetClientAddress(socket);
@@ -139,7 +141,8 @@ internal sealed class ClientConnection : ConnectionContext
     {
         // Kestrel keeps the strings of a request until the next request replaces them, so this request's bytes stay
         // counted.
-        (_previousRequestBytes, _requestBytes) = (_requestBytes, 0);
+        _previousRequestBytes = _requestBytes;
+        _requestBytes = 0;
         _urgentTurnsLeft = 0;
         MarkActive();
         UpdateMemoryCharge();

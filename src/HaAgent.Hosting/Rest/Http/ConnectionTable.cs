@@ -68,7 +68,8 @@ internal sealed class ConnectionTable : IDisposable
         _warnings = new(options.Logger, options.Clock) { IsOncePerMinute = true };
         _releaseTimer = new Timer(_ => ReleaseMemoryIfIdle());
         var root = new Lane();
-        (UrgentLane, _addressLanes) = (new Lane(root), new Lane(root));
+        UrgentLane = new Lane(root);
+        _addressLanes = new Lane(root);
     }
 
     /// <summary>Gets every second turn. The lanes of the addresses share the other turns.</summary>

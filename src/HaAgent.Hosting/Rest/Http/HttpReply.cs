@@ -32,7 +32,9 @@ internal sealed record HttpReply(int Code, string? ContentType = null, ReadOnlyM
     {
         httpContext.Features.Set(this);
         var response = httpContext.Response;
-        (response.StatusCode, response.ContentType, response.ContentLength) = (Code, ContentType, Body.Length);
+        response.StatusCode = Code;
+        response.ContentType = ContentType;
+        response.ContentLength = Body.Length;
         foreach (var (name, value) in Headers)
         {
             response.Headers[name] = value;

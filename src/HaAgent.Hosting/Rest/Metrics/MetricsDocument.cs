@@ -22,7 +22,8 @@ internal sealed class MetricsDocument
     /// <param name="node">Null until the HA loop has published its first status.</param>
     public MetricsDocument(ReportedNodeState? node, string scope, string name, ProcessStatistics process)
     {
-        (_node, _process) = (node, process);
+        _node = node;
+        _process = process;
         var metrics = new MetricsWriter(scope, name);
         metrics.WriteGauge(
             "patroni_version",

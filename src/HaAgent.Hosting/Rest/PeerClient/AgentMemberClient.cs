@@ -22,7 +22,8 @@ internal sealed class AgentMemberClient : MemberClient
     public AgentMemberClient(CtlOptions settings, TimeProvider clock, ILogger logger, TimeSpan? connectTimeout = null)
         : base(clock, connectTimeout ?? DefaultConnectTimeout, UserAgent, maxResponseBytes: 1 << 20)
     {
-        (_settings, _logger) = (settings, logger);
+        _settings = settings;
+        _logger = logger;
         UseTls(MemberTls.CreateFallback(settings));
         ApplyOptions(settings);
     }
@@ -51,7 +52,8 @@ internal sealed class AgentMemberClient : MemberClient
         }
 
         // The password changes last, so that a new one is never sent under the previous certificates.
-        (_verifiesServers, _settings) = (verifies, settings);
+        _verifiesServers = verifies;
+        _settings = settings;
         _reportedPlainHttpAddresses.Clear();
     }
 

@@ -38,7 +38,8 @@ internal sealed unsafe class HostProbe(Member member, TimeProvider clock)
             var startedAt = Instant.Now(clock);
             if (startedAt > resolvedAt + SlowInterval)
             {
-                (targets, resolvedAt) = (ResolveTargets(), startedAt);
+                targets = ResolveTargets();
+                resolvedAt = startedAt;
             }
 
             var response = targets is [] ? HostResponse.Unknown : Probe(targets);

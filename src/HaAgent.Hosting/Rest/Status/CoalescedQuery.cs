@@ -74,7 +74,8 @@ internal sealed class CoalescedQuery<T>(
         {
             // _next holds the task that this call returned. Make that task the current query, so that later callers
             // start a new one.
-            (_current, _next) = (_next!, null);
+            _current = _next!;
+            _next = null;
         }
 
         return await query().WaitAsync(queryTimeout(), clock);

@@ -34,7 +34,10 @@ internal sealed class FreshStatusProvider
         CancellationToken stoppingToken
     )
     {
-        (_statusCache, _postgres, _getFindings, _stoppingToken) = (statusCache, postgres, getFindings, stoppingToken);
+        _statusCache = statusCache;
+        _postgres = postgres;
+        _getFindings = getFindings;
+        _stoppingToken = stoppingToken;
         _probe = new CoalescedQuery<byte[]>(ProbeAndRenderAsync, () => ProbeTimeout, clock, stoppingToken);
     }
 

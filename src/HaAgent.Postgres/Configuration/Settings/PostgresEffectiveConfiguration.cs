@@ -63,7 +63,8 @@ public sealed class PostgresEffectiveConfiguration
         HasLogicalSlots = PermanentSlot.HasLogicalSlots(dynamicConfig);
         IsArchivingSuspended = ArchiveSchema.IsSuspended.ReadOrDefault(dynamicConfig);
         IsStandbyCluster = standbyCluster is not null;
-        (IsSynchronous, ManagesStandbySlots) = (sync.IsOn, sync.ManagesStandbySlots && standbyCluster is null);
+        IsSynchronous = sync.IsOn;
+        ManagesStandbySlots = sync.ManagesStandbySlots && standbyCluster is null;
         var warnings = new List<string>();
         Local = local;
         _merged = merged;

@@ -98,7 +98,9 @@ internal static partial class ConnInfo
     )
     {
         // With the kernel's default keepalive settings, the tool would wait two hours for a lost host.
-        (options["keepalives_idle"], options["keepalives_interval"], options["keepalives_count"]) = ("10", "5", "3");
+        options["keepalives_idle"] = "10";
+        options["keepalives_interval"] = "5";
+        options["keepalives_count"] = "3";
 
         // Keepalives do not apply while a request is unacknowledged. The kernel would retransmit it for 15 minutes.
         options["tcp_user_timeout"] = "25000";

@@ -54,7 +54,9 @@ internal sealed class ConnectionProbe(PostgresConnections connections, TimeProvi
     public void Reset()
     {
         Dispose();
-        (_cancellation, _attempt, _session) = (new CancellationTokenSource(), null, null);
+        _cancellation = new CancellationTokenSource();
+        _attempt = null;
+        _session = null;
     }
 
     public void Dispose()

@@ -288,7 +288,9 @@ internal sealed class PostgresConnections(
                 // rejects these options.
                 if (address.Host is not ['/' or '@', ..])
                 {
-                    (builder.TcpKeepAlive, builder.TcpKeepAliveTime, builder.TcpKeepAliveInterval) = (true, 10, 2);
+                    builder.TcpKeepAlive = true;
+                    builder.TcpKeepAliveTime = 10;
+                    builder.TcpKeepAliveInterval = 2;
                 }
 
                 return Build(builder, user);

@@ -24,7 +24,8 @@ internal sealed class ProbeRateLimiter
     {
         if (now >= _windowEnd)
         {
-            (_windowEnd, _probeCount) = (now + Window, 0);
+            _windowEnd = now + Window;
+            _probeCount = 0;
         }
 
         _probeCount++;

@@ -39,11 +39,9 @@ internal sealed class ReplicaTimelineTracker(ReplayTimelineQuery query, TimeProv
         {
             if (_postmasterStartTime != reading.PostmasterStartTime)
             {
-                (_postmasterStartTime, _highestTimeline, _queriedAtLsn) = (
-                    reading.PostmasterStartTime,
-                    reading.Timeline,
-                    Lsn.Unknown
-                );
+                _postmasterStartTime = reading.PostmasterStartTime;
+                _highestTimeline = reading.Timeline;
+                _queriedAtLsn = Lsn.Unknown;
             }
 
             _highestTimeline = Timeline.Max(reading.Timeline, _highestTimeline);

@@ -29,7 +29,8 @@ internal sealed class RemotePrimaryLocator(ServerClient context)
                 case { InRecovery: false }:
                     return host;
                 case { Position: var hostLsn } when bestStandby is null || hostLsn > highestLsn:
-                    (bestStandby, highestLsn) = (host, hostLsn);
+                    bestStandby = host;
+                    highestLsn = hostLsn;
                     break;
             }
         }

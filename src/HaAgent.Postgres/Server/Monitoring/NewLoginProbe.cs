@@ -48,7 +48,9 @@ internal sealed class NewLoginProbe(ServerClient context, int postmasterPid)
             return false;
         }
 
-        (_attempt, _sharedMemoryFiles, _nextLoginAt) = (null, null, context.Now + MinLoginInterval);
+        _attempt = null;
+        _sharedMemoryFiles = null;
+        _nextLoginAt = context.Now + MinLoginInterval;
         _hasFailed = await completed;
         return _hasFailed;
     }

@@ -189,7 +189,8 @@ internal sealed class ServerMonitor : IAsyncDisposable
         _context.Readings.Update(before =>
         {
             // Read the state under the cache's lock, so that a concurrent update cannot publish an older state last.
-            (previous, process) = (before.Process, _context.Postmaster.Process);
+            previous = before.Process;
+            process = _context.Postmaster.Process;
             if (process == before.Process)
             {
                 return before;
@@ -318,7 +319,8 @@ internal sealed class ServerMonitor : IAsyncDisposable
             lock (_gate)
             {
                 repeat = _isRepollRequested;
-                (_isRepollRequested, _isQueryOnly) = (false, false);
+                _isRepollRequested = false;
+                _isQueryOnly = false;
                 if (!repeat)
                 {
                     // Mark the poll as finished now, under the lock. Otherwise a request that arrives just before this

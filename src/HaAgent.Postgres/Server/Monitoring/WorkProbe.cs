@@ -73,7 +73,8 @@ internal sealed class WorkProbe(ServerStorage context, string name, OperationSlo
 
         pids.RemoveAll(IsBackgroundWalStreamer);
         var (before, elapsed) = (_samples, context.Now - _sampledAt);
-        (_samples, _sampledAt) = ([], context.Now);
+        _samples = [];
+        _sampledAt = context.Now;
         var hasAdvanced = _processes.TakeProgress();
         if (Measure(pids, before, elapsed) || hasAdvanced)
         {

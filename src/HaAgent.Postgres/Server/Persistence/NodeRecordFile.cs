@@ -133,7 +133,8 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
 
         if (record.Dcs.Voters is { } voters)
         {
-            (json["dcs_voters"], json["dcs_term"]) = (voters.Ids, voters.Term);
+            json["dcs_voters"] = voters.Ids;
+            json["dcs_term"] = voters.Term;
         }
 
         json["members"] = new JsonArray([.. record.KnownMembers.Select(FormatMember)]);

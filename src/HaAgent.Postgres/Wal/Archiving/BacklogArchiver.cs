@@ -37,7 +37,9 @@ internal sealed class BacklogArchiver : IAsyncDisposable
 
     public BacklogArchiver(ServerContext context, ArchiveBacklog backlog, TimelineGapFiller gaps)
     {
-        (_context, _backlog, _commands) = (context, backlog, new WalArchiveCommands(context));
+        _context = context;
+        _backlog = backlog;
+        _commands = new WalArchiveCommands(context);
         _gaps = gaps;
         var never = Timeout.InfiniteTimeSpan;
         _timer = context.Clock.CreateTimer(state => _ = RunPassAsync(), null, never, never);
@@ -71,7 +73,8 @@ internal sealed class BacklogArchiver : IAsyncDisposable
         }
         finally
         {
-            (_interruption, _shouldYield) = (new(), false);
+            _interruption = new();
+            _shouldYield = false;
         }
 
         try

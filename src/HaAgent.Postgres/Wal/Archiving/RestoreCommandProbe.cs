@@ -26,7 +26,9 @@ internal sealed class RestoreCommandProbe(ServerStorage context)
         var hasWorked = samples.Any(sample =>
             _samples.TryGetValue(sample.Key, out var before) && sample.Value.HasWorkedSince(before, interval)
         );
-        (var previousShell, _shell, _samples) = (_shell, shell, samples);
+        var previousShell = _shell;
+        _shell = shell;
+        _samples = samples;
         if (shell == 0 || shell != previousShell || hasWorked)
         {
             _workedAt = context.Now;

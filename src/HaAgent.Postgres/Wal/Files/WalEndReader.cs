@@ -97,7 +97,8 @@ internal static class WalEndReader
                 return (end + segmentSize - 1) / segmentSize * segmentSize;
             }
 
-            (previous, position) = (position, end);
+            previous = position;
+            position = end;
         }
 
         return limit;

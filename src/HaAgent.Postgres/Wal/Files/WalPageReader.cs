@@ -52,7 +52,8 @@ internal sealed record WalPageReader(
             var middle = (written + unwritten) / 2;
             if (ReadPage(Start + (middle * PageSize)) is { } page)
             {
-                (written, last) = (middle, page);
+                written = middle;
+                last = page;
             }
             else
             {

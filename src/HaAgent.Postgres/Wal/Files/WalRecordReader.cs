@@ -58,7 +58,8 @@ internal sealed class WalRecordReader(WalPageReader wal)
             var record = page.FirstRecord < page.End ? Read(new Lsn(page.FirstRecord)) : null;
             while (record is not null && record.End <= limit)
             {
-                (last, record) = (record, ReadNext(record));
+                last = record;
+                record = ReadNext(record);
             }
         }
 
@@ -154,7 +155,8 @@ internal sealed class WalRecordReader(WalPageReader wal)
                 return null;
             }
 
-            (page, position) = (next, next.DataStart);
+            page = next;
+            position = next.DataStart;
         }
     }
 
