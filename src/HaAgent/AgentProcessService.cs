@@ -1,3 +1,4 @@
+using HaAgent.Model.Settings;
 using System.Runtime.InteropServices;
 using HaAgent.Hosting.AgentProcess;
 using Microsoft.Extensions.Hosting;

@@ -99,13 +99,13 @@ internal static class SettingChecks
         SELECT false, format('%s has an error, so PostgreSQL would not start again',
                              COALESCE(substring(file FROM '[^/]*$'), 'postgresql.conf')),
                'line ' || line, NULL, error, file, line::int8,
-               file = current_setting('config_file'), file = current_setting('hba_file')
-          FROM (SELECT sourcefile, sourceline, concat_ws(': ', name, error) FROM pg_file_settings f
+               file = current_setting('config_file'), file = current_setting('hba_file'), is_rule
+          FROM (SELECT sourcefile, sourceline, concat_ws(': ', name, error), false FROM pg_file_settings f
                  WHERE error !~ 'without restarting'
                    AND (SELECT pending_restart FROM pg_settings s WHERE lower(s.name) = lower(f.name)) IS NOT TRUE
                 UNION ALL
-                SELECT COALESCE(to_json(r)->>'file_name', current_setting('hba_file')), line_number, error
-                  FROM pg_hba_file_rules r WHERE type IS NULL) errors (file, line, error)
+                SELECT COALESCE(to_json(r)->>'file_name', current_setting('hba_file')), line_number, error, true
+                  FROM pg_hba_file_rules r WHERE type IS NULL) errors (file, line, error, is_rule)
         """,
         AdviseOnLine
     );
@@ -203,6 +203,12 @@ internal static class SettingChecks
                     ? member.Commands.SetParameter(name, "null")
                     : member.Commands.EditConfig()
             );
+        }
+
+        // The line may have been meant to reject clients that a later line admits.
+        if (row[9] is true)
+        {
+            return finding.WithRemedy("Correct the line before any restart, and reload the server.", command: null);
         }
 
         return row[5] is string file && row[6] is long line

@@ -108,7 +108,7 @@ internal sealed class PgBouncerService : IConnectionPoolers, IReloadable, IAsync
         return obstacle;
     }
 
-    /// <inheritdoc cref="PoolerPauser.RehearseAsync"/>
+    /// <inheritdoc cref="PoolerPauser.RehearseAsync()"/>
     public async Task<PauseProblem[]> RehearsePauseAsync(NodeStatus status) =>
         _options is { PausesPoolers: true } options
             ? await new PoolerPauser(_context, options, status, _resumer).RehearseAsync()

@@ -51,7 +51,7 @@ internal sealed class RoutineSessions(ServerClient context) : IDisposable
         }
     }
 
-    /// <summary>Runs the work in a session as from <see cref="ServerClient.ConnectAsync"/>.</summary>
+    /// <summary>Runs the work in a session of the superuser on the local server.</summary>
     public async Task<T> RunAsync<T>(
         Func<SqlSession, Task<T>> work,
         TimeSpan timeout,

@@ -38,7 +38,7 @@ public sealed class DynamicConfigurationCacheTests : IDisposable
         Assert.Null(DynamicConfigurationCache.Read(_directory.Path));
         Assert.StartsWith(
             "Could not write /nowhere/",
-            DynamicConfigurationCache.Write("/nowhere", []),
+            DynamicConfigurationCache.Write("/nowhere", [])?.Text,
             StringComparison.Ordinal
         );
     }
