@@ -10,10 +10,6 @@ public sealed class AdviceCommands(string scope, NodeName member)
 {
     public static string ShowAgentLog() => "journalctl -u haagent -n 100";
 
-    /// <param name="file">The logging collector's file; null if the agent forwards PostgreSQL's messages.</param>
-    public static string ShowServerLog(string? file) =>
-        file is null ? ShowAgentLog() : $"tail -n 100 {ShellArguments.Quote(file)}";
-
     public static string StartAgent() => "systemctl start haagent";
 
     public static string Promote(string pgCtl, string dataDirectory) =>

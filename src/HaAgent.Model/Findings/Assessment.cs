@@ -94,7 +94,9 @@ public sealed record Assessment(
             return new(question, severity, kind, Qualify(facts.FirstOrDefault(), worst.Cause));
         }
 
-        if (facts.Count == 0)
+        // That backups are not checked is no reason to answer "yes".
+        var isMeasured = passed.Exists(fact => facts.Contains(fact.Cause) && fact.Kind != FindingCatalog.BackupMissing);
+        if (!isMeasured)
         {
             var status = Silenced.Any(IsRelevant) ? Severity.Ok : Severity.Unknown;
             return new(question, status, AnswerKind.Unknown, "no member has reported on this");

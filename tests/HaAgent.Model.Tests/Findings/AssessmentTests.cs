@@ -6,6 +6,15 @@ namespace HaAgent.Model.Tests.Findings;
 public class AssessmentTests
 {
     [Fact]
+    public void RestoreIsUnknown_WhenNothingWasMeasured()
+    {
+        var assessment = Assessment.Create([BackupMissing.Ok("base backups are not checked")], []);
+
+        var answer = assessment.Answers.Single(answer => answer.Question == Question.Restore);
+        Assert.Equal(AnswerKind.Unknown, answer.Answer);
+    }
+
+    [Fact]
     public void GroupsSymptomsUnderTheCauseOnTheSameMember()
     {
         var health = Assess(

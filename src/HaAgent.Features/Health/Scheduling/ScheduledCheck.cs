@@ -89,7 +89,7 @@ internal sealed class ScheduledCheck(NodeCheck check, TimeProvider clock)
             $"{check.Subject} could not be checked",
             evidence,
             "If this lasts, look for errors in the log.",
-            AdviceCommands.ShowAgentLog()
+            command: null
         ) with
         {
             Question = check.Question == Question.Writes && !context.IsLeader ? Question.Failover : check.Question,

@@ -43,7 +43,7 @@ public sealed record ClientLogin(UserCredentials User, string Database)
                 $"the applications' login {result}",
                 $"at {address}",
                 advice,
-                AdviceCommands.ShowAgentLog()
+                command: null
             );
     }
 

@@ -117,7 +117,7 @@ internal sealed class CommitProgress
             isProven
                 ? "Remove the cause of the waits or errors."
                 : "Check whether those clients are the applications. With haagent.client_authentication, the agent tries their login.",
-            AdviceCommands.ShowAgentLog()
+            command: null
         );
 
     private bool BeganWhenCommitsEnded(ErrorOnset onset) =>

@@ -25,7 +25,6 @@ public sealed class LoginProbe
     /// <returns>The finding as it applies to a leader; null while the server is starting or stopping.</returns>
     public async Task<Finding?> CheckLocalAsync()
     {
-        var showLog = AdviceCommands.ShowServerLog(_context.FindCollectorLog(anyFormat: true));
         try
         {
             var pidFile = PostmasterPidFile.TryRead(_context.DataDirectory);
@@ -47,12 +46,12 @@ public sealed class LoginProbe
                 ? FindingCatalog.ServerLogin.Warning(
                     "PostgreSQL rejects a new login of the agent",
                     "Correct pg_hba.conf or postgresql.authentication.superuser, before the agent's open sessions end.",
-                    showLog
+                    command: null
                 )
                 : FindingCatalog.ServerLogin.Critical(
                     "new logins to PostgreSQL fail",
-                    "Remove the cause that PostgreSQL's log names, or switch over to another member.",
-                    showLog
+                    "Remove the cause of the error, or switch over to another member.",
+                    command: null
                 );
             return finding.WithDetail(SqlErrors.Describe(e));
         }
