@@ -34,7 +34,6 @@ using HaAgent.Runtime.Ports;
 using HaAgent.Runtime.Requests;
 using HaAgent.Runtime.Status;
 using HaAgent.Runtime.Threading;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace HaAgent;
 

@@ -1,7 +1,6 @@
-using HaAgent.Model.Settings;
 using System.Runtime.InteropServices;
 using HaAgent.Hosting.AgentProcess;
-using Microsoft.Extensions.Hosting;
+using HaAgent.Model.Settings;
 using Microsoft.Extensions.Hosting.Systemd;
 
 namespace HaAgent;

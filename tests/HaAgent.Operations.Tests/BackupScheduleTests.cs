@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using HaAgent.Model.Cluster;
-using HaAgent.Model.Operations;
 using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Operations.Tests;

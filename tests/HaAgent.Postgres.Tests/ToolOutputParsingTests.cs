@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
 using HaAgent.Postgres.Replication.Rewind;
 using HaAgent.Postgres.Server.Processes;

@@ -23,7 +23,9 @@ internal static class EarlierBuild
             return Path.GetFullPath(ready);
         }
 
-        var revision = await Git.FindEarlierReleaseAsync(cancellation) is [_, ..] tag ? tag : await Git.FindAdditionAsync(VersionPolicy, cancellation);
+        var revision = await Git.FindEarlierReleaseAsync(cancellation) is [_, ..] tag
+            ? tag
+            : await Git.FindAdditionAsync(VersionPolicy, cancellation);
         if (revision.Length == 0)
         {
             throw new BuildException("The upgrade test needs the git history.");

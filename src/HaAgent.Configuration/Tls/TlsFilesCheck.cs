@@ -1,6 +1,6 @@
-using HaAgent.Model.Settings;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Configuration.Tls;
 

@@ -5,7 +5,6 @@ using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Doctor;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
-using HaAgent.Ctl.Interaction;
 using HaAgent.Ctl.Output;
 using HaAgent.Model.Diagnosis;
 using HaAgent.Model.Findings;

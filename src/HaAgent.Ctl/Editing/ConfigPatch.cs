@@ -1,4 +1,3 @@
-using HaAgent.Model.Values;
 using System.Text.Json.Nodes;
 using HaAgent.Ctl.Events;
 using HaAgent.Ctl.Execution;
@@ -6,6 +5,7 @@ using HaAgent.Diagnostics.Events;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings.Dynamic;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Editing;
 

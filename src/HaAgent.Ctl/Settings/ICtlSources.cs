@@ -1,7 +1,7 @@
-using HaAgent.Model.Settings;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Interaction;
 using HaAgent.Dcs.Contracts;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Ctl.Settings;
 

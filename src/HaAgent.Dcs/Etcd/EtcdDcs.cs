@@ -15,7 +15,6 @@ using HaAgent.Dcs.Transport;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Etcd;
 

@@ -3,7 +3,6 @@ using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Events;
-using HaAgent.Model.Server;
 using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Model.Values;
 

@@ -2,7 +2,6 @@ using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
 using HaAgent.Features.Health.Checks;
 using HaAgent.Features.Health.Scheduling;
-using HaAgent.Features.Health.Server;
 using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Guarding;
 using HaAgent.Hosting.Options;
@@ -10,7 +9,6 @@ using HaAgent.Hosting.Rest.Status;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
 using HaAgent.Runtime.Status;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace HaAgent.Features.Health;
 

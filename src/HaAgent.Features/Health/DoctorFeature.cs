@@ -1,7 +1,6 @@
 using HaAgent.Features.Health.Server;
 using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Rest.Endpoints;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace HaAgent.Features.Health;
 

@@ -3,7 +3,6 @@ using HaAgent.Features.Health.Scheduling;
 using HaAgent.Features.Health.Server;
 using HaAgent.Features.Routing.PgBouncer;
 using HaAgent.Model.Diagnosis;
-using HaAgent.Model.Settings;
 using HaAgent.Postgres;
 using HaAgent.Runtime.Status;
 

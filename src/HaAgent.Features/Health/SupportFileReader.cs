@@ -5,7 +5,6 @@ using HaAgent.Hosting.Logging;
 using HaAgent.Hosting.Options;
 using HaAgent.Hosting.Settings;
 using HaAgent.Model.Diagnosis;
-using HaAgent.Model.Settings;
 using HaAgent.Postgres.Server.Monitoring;
 
 namespace HaAgent.Features.Health;

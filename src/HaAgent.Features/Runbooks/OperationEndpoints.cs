@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization.Metadata;
-using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Rest.AccessControl;
 using HaAgent.Hosting.Rest.Endpoints;
 using HaAgent.Hosting.Rest.Http;
@@ -12,9 +11,6 @@ using HaAgent.Operations;
 using HaAgent.Operations.Plans;
 using HaAgent.Operations.Steps;
 using HaAgent.Runtime.Status;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Routing;
 
 namespace HaAgent.Features.Runbooks;
 

@@ -9,7 +9,6 @@ using HaAgent.Model.Settings;
 using HaAgent.Operations;
 using HaAgent.Operations.Execution;
 using HaAgent.Postgres.Configuration.Settings;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace HaAgent.Features.Runbooks;
 

@@ -1,10 +1,7 @@
 using HaAgent.Hosting.Events;
-using HaAgent.Hosting.Logging;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Events;
 using HaAgent.Model.Operations;
-using HaAgent.Model.Server;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Features.Runbooks;
 

@@ -3,7 +3,6 @@ using HaAgent.Configuration.Options;
 using HaAgent.Features.Health.Scheduling;
 using HaAgent.Features.Runbooks.Backup;
 using HaAgent.Features.Runbooks.Restore;
-using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Options;
 using HaAgent.Hosting.Rest.PeerClient;
 using HaAgent.Hosting.Settings;
@@ -17,7 +16,6 @@ using HaAgent.Operations.Plans;
 using HaAgent.Operations.Steps;
 using HaAgent.Postgres;
 using HaAgent.Runtime.Ports;
-using Microsoft.Extensions.Hosting;
 
 namespace HaAgent.Features.Runbooks;
 

@@ -3,8 +3,6 @@ using HaAgent.Features.Web.Monitoring;
 using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Rest;
 using HaAgent.Model.Settings;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Features.Web;
 

@@ -2,7 +2,6 @@ using HaAgent.Configuration.Local;
 using HaAgent.Hosting.Options;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace HaAgent.Hosting.Extensibility;
 

@@ -1,6 +1,4 @@
 using HaAgent.Hosting.Options;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 
 namespace HaAgent.Hosting.Extensibility;
 

@@ -9,8 +9,6 @@ using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Values;
 using HaAgent.Platform.Network;
 using HaAgent.Runtime.Status;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Hosting.LostQuorum;
 

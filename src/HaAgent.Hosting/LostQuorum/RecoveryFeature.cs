@@ -1,5 +1,4 @@
 using HaAgent.Hosting.Extensibility;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace HaAgent.Hosting.LostQuorum;
 

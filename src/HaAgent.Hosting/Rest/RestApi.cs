@@ -12,7 +12,6 @@ using HaAgent.Model.Findings;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace HaAgent.Hosting.Rest;
 

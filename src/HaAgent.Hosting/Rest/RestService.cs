@@ -1,8 +1,6 @@
 using HaAgent.Configuration.Options;
 using HaAgent.Hosting.Logging;
-using HaAgent.Hosting.Rest.Endpoints;
 using HaAgent.Model.Settings;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace HaAgent.Hosting.Rest;
 

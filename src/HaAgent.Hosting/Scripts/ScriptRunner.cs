@@ -1,8 +1,8 @@
-using HaAgent.Model.Values;
 using System.Collections.Immutable;
 using System.Diagnostics;
 using HaAgent.Configuration.Local;
 using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Platform.Processes;
 
 namespace HaAgent.Hosting.Scripts;

@@ -4,7 +4,6 @@ using HaAgent.Configuration.Local;
 using HaAgent.Dcs;
 using HaAgent.Hosting.AgentProcess;
 using HaAgent.Model.Cluster;
-using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Platform.Linux;

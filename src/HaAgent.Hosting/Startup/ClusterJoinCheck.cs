@@ -1,9 +1,9 @@
-using HaAgent.Model.Settings;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Hosting.Logging;
 using HaAgent.Hosting.Rest;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Hosting.Startup;

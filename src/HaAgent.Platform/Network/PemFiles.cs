@@ -1,8 +1,8 @@
-using HaAgent.Model.Settings;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using HaAgent.Model.Settings;
 using HaAgent.Platform.Linux;
 
 namespace HaAgent.Platform.Network;

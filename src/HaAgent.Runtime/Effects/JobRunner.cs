@@ -2,7 +2,6 @@ using System.Diagnostics;
 using HaAgent.Core.Node;
 using HaAgent.Core.Rules.Fencing;
 using HaAgent.Core.State.Server;
-using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Context;

@@ -21,7 +21,7 @@ internal sealed class WalTransfer(IServerWal postgres, IPeers peers, TimeProvide
         var errors = await Task.WhenAll(
             job.Recipients.Select(recipient => SendAsync(job, recipient, cancellationToken))
         );
-        var detail = string.Join("; ", errors.OfType<string>());
+        var detail = string.Join("; ", errors.OfType<ErrorMessage>());
         return detail.Length == 0 ? new JobResult.Done() : new JobResult.Failed(detail);
     }
 

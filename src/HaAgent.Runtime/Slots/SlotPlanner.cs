@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Node;
 using HaAgent.Core.Rules.Failsafe;
-using HaAgent.Core.Rules.Requests;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;

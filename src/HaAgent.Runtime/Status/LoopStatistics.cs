@@ -1,6 +1,6 @@
-using HaAgent.Diagnostics.Events;
 using System.Collections.Immutable;
 using HaAgent.Core.Reasons;
+using HaAgent.Diagnostics.Events;
 using HaAgent.Model.Events;
 using HaAgent.Model.Values;
 

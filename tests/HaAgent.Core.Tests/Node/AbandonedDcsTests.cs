@@ -2,7 +2,6 @@ using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.State.Server;
-using HaAgent.Core.Tests.State.Dcs;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Shared.Nodes;

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using HaAgent.Core.Node;
 using HaAgent.Ctl.Tests.Doubles;
 
 namespace HaAgent.Ctl.Tests.Members;

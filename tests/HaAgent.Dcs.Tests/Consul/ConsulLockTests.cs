@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Tests.Support;
 using HaAgent.Model.Cluster;
-using HaAgent.Testing;
 using HaAgent.Testing.Consul;
 using static HaAgent.Dcs.Tests.Support.ConsulTestAgent;
 

@@ -2,7 +2,6 @@ using HaAgent.Core.Node;
 using HaAgent.Core.State.Requests;
 using HaAgent.Core.State.Sync;
 using HaAgent.Diagnostics.Explanations;
-using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;

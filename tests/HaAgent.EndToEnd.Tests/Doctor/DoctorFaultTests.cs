@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Etcd;

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using HaAgent.Model.Formats;
-using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.PgBouncer;
 using HaAgent.Testing.Postgres;

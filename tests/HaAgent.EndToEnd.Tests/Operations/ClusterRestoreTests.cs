@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Operations;

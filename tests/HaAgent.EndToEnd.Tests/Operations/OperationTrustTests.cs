@@ -1,7 +1,5 @@
 using System.Text.Json.Nodes;
 using HaAgent.Testing;
-using HaAgent.Testing.Cluster;
-using HaAgent.Testing.Operations;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Operations;

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
-using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Features.Web;
 using HaAgent.Features.Web.Access;

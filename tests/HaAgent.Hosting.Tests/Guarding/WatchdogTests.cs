@@ -1,4 +1,3 @@
-using HaAgent.Configuration.Options;
 using HaAgent.Core.State.Lease;
 using HaAgent.Hosting.Guarding;
 using HaAgent.Model.Values;

@@ -1,6 +1,5 @@
 using HaAgent.Core.Rules.Fencing;
 using HaAgent.Core.State.Server;
-using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Context;

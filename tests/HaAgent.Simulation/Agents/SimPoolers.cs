@@ -1,5 +1,5 @@
-using HaAgent.Model.Values;
 using HaAgent.Core.Node;
+using HaAgent.Model.Values;
 using HaAgent.Runtime.Ports;
 
 namespace HaAgent.Simulation.Agents;

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Reasons;
-using HaAgent.Core.State.Server;
 using HaAgent.Guard.Deadlines;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Etcdserverpb;
-using Google.Protobuf;
 using Mvccpb;
 
 namespace HaAgent.Simulation.Etcd;

@@ -1,5 +1,4 @@
 using Etcdserverpb;
-using Google.Protobuf;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Simulation.Kernel;
 using Mvccpb;

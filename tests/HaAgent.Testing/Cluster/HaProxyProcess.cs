@@ -1,4 +1,3 @@
-using System.Net.Http;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.Testing.Cluster;

@@ -4,7 +4,6 @@ using HaAgent.Testing.Consul;
 using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Etcd;
 using HaAgent.Testing.Processes;
-using Npgsql;
 
 namespace HaAgent.Testing.Cluster;
 

@@ -1,4 +1,3 @@
-using HaAgent.Bench.Reporting;
 using HaAgent.Testing.Cluster;
 using Npgsql;
 

@@ -3,7 +3,6 @@ using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Failsafe;
 using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Lease;
-using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Rules.Election;

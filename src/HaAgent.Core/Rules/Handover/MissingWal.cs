@@ -1,4 +1,3 @@
-using HaAgent.Model.Cluster;
 using System.Collections.Immutable;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
@@ -7,6 +6,7 @@ using HaAgent.Core.Rules.Election;
 using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Server;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 

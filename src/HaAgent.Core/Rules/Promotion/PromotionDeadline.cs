@@ -1,6 +1,5 @@
 using HaAgent.Core.Node;
 using HaAgent.Core.State.Server;
-using HaAgent.Model.Server;
 
 namespace HaAgent.Core.Rules.Promotion;
 

@@ -1,9 +1,9 @@
-using HaAgent.Core.State.WriteFaults;
 using System.Collections.Immutable;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Election;
 using HaAgent.Core.State.Election;
+using HaAgent.Core.State.WriteFaults;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 

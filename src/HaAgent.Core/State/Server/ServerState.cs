@@ -1,6 +1,6 @@
-using HaAgent.Model.Settings;
 using System.Collections.Immutable;
 using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Core.State.Server;

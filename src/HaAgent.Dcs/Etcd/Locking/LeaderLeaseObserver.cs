@@ -4,7 +4,6 @@ using HaAgent.Dcs.Etcd.Endpoints;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Transport;
 using HaAgent.Model.Cluster;
-using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Etcd.Locking;
 

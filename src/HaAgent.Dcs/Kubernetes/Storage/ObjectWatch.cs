@@ -100,10 +100,10 @@ internal sealed class ObjectWatch(ObjectStore store, ApiConnection connection)
             }
 
             if (isCheckDue)
-{
-checkpoint = store.Current;
-checkedAt = connection.Now;
-}
+            {
+                checkpoint = store.Current;
+                checkedAt = connection.Now;
+            }
 
             // A timer is rounded down to milliseconds.
             await signal

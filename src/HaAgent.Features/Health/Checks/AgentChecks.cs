@@ -5,7 +5,6 @@ using HaAgent.Hosting.Guarding;
 using HaAgent.Hosting.Rest.PeerClient;
 using HaAgent.Hosting.Settings;
 using HaAgent.Model.Findings;
-using HaAgent.Model.Settings;
 using HaAgent.Postgres.Server.Monitoring;
 
 namespace HaAgent.Features.Health.Checks;

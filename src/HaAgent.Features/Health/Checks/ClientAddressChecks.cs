@@ -1,14 +1,12 @@
 using System.Text.Json.Nodes;
 using HaAgent.Features.Health.Scheduling;
 using HaAgent.Features.Health.Server;
-using HaAgent.Hosting.Extensibility;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
 using HaAgent.Platform.Network;
 using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Postgres.Connections.Sql;
-using Microsoft.Extensions.DependencyInjection;
 using static HaAgent.Model.Settings.SettingTypes;
 
 namespace HaAgent.Features.Health.Checks;

@@ -3,7 +3,6 @@ using HaAgent.Features.Health.Scheduling;
 using HaAgent.Features.Health.Server;
 using HaAgent.Features.Routing.PgBouncer;
 using HaAgent.Model.Findings;
-using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Postgres.Server.Monitoring;

@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using HaAgent.Features.Health.Scheduling;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Server;

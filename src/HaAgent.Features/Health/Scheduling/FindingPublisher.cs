@@ -1,9 +1,6 @@
-using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Rest.PeerClient;
 using HaAgent.Model.Findings;
 using HaAgent.Runtime.Status;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Features.Health.Scheduling;
 

@@ -1,5 +1,4 @@
 using HaAgent.Model.Diagnosis;
-using HaAgent.Model.Settings;
 using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Postgres.Connections.Sql;
 

@@ -1,5 +1,4 @@
 using HaAgent.Model.Diagnosis;
-using HaAgent.Model.Settings;
 using HaAgent.Platform.Network;
 using HaAgent.Postgres.Connections.Sql;
 using HaAgent.Postgres.Server.Monitoring;

@@ -13,8 +13,6 @@ using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Postgres.Connections.Sql;
 using HaAgent.Runtime.Ports;
 using HaAgent.Runtime.Status;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Features.Routing.FloatingIp;
 

@@ -11,8 +11,6 @@ using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Runtime.Status;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Features.Routing.HaProxy;
 

@@ -3,8 +3,6 @@ using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Options;
 using HaAgent.Postgres;
 using HaAgent.Runtime.Status;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 
 namespace HaAgent.Features.Routing.Kubernetes;
 

@@ -9,8 +9,6 @@ using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
 using HaAgent.Runtime.Ports;
 using HaAgent.Runtime.Status;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Features.Routing.PgBouncer;
 

@@ -1,10 +1,10 @@
-using HaAgent.Model.Values;
 using HaAgent.Core.Node;
 using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Options;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Diagnosis;
 using HaAgent.Model.Findings;
+using HaAgent.Model.Values;
 using HaAgent.Runtime.Ports;
 using HaAgent.Runtime.Status;
 

@@ -1,5 +1,4 @@
 using HaAgent.Features.Health.Scheduling;
-using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Rest.Metrics;
 using HaAgent.Hosting.Settings;
 using HaAgent.Model.Cluster;

@@ -1,6 +1,6 @@
-using HaAgent.Model.Values;
 using HaAgent.Features.Runbooks.Backup;
 using HaAgent.Model.Operations;
+using HaAgent.Model.Values;
 using HaAgent.Platform.FileSystem;
 using HaAgent.Platform.Processes;
 using HaAgent.Postgres.Configuration.Parameters;
@@ -29,7 +29,11 @@ internal sealed class InspectionCopy(ServerStorage context, PrivateServer origin
     /// <summary>Copies the original's data, and starts <see cref="Server"/> on it.</summary>
     /// <param name="session">A connection to the original.</param>
     /// <returns>Null, or the cause of a failure, after which the copy is removed.</returns>
-    public async Task<ErrorMessage?> TryStartAsync(BackupTool tool, SqlSession session, CancellationToken cancellationToken)
+    public async Task<ErrorMessage?> TryStartAsync(
+        BackupTool tool,
+        SqlSession session,
+        CancellationToken cancellationToken
+    )
     {
         // At the end of the archive, the original is not paused, and new WAL could remove files during the copy.
         var isFollowing = File.Exists(Path.Join(original.Data, DataDirectoryReader.StandbySignal));
@@ -43,7 +47,11 @@ internal sealed class InspectionCopy(ServerStorage context, PrivateServer origin
         return problem;
     }
 
-    private async Task<ErrorMessage?> TryCreateAsync(BackupTool tool, SqlSession session, CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> TryCreateAsync(
+        BackupTool tool,
+        SqlSession session,
+        CancellationToken cancellationToken
+    )
     {
         try
         {

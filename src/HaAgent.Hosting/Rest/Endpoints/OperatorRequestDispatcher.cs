@@ -1,6 +1,5 @@
 using HaAgent.Core.State.Requests;
 using HaAgent.Hosting.Rest.Http;
-using HaAgent.Model.Settings;
 using HaAgent.Runtime.Requests;
 
 namespace HaAgent.Hosting.Rest.Endpoints;

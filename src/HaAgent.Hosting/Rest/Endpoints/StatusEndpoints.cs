@@ -6,7 +6,6 @@ using HaAgent.Hosting.Rest.Status;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Status;
-using Microsoft.AspNetCore.Http;
 
 namespace HaAgent.Hosting.Rest.Endpoints;
 

@@ -1,4 +1,3 @@
-using HaAgent.Core.Node;
 using HaAgent.Core.State.Lease;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Server;

@@ -1,8 +1,8 @@
-using HaAgent.Model.Settings;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Tls;
+using HaAgent.Model.Settings;
 using HaAgent.Platform.Http;
 using HaAgent.Platform.Network;
 

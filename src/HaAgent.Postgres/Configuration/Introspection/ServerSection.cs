@@ -1,6 +1,6 @@
-using HaAgent.Model.Settings;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using HaAgent.Model.Settings;
 using HaAgent.Postgres.Configuration.Parameters;
 
 namespace HaAgent.Postgres.Configuration.Introspection;

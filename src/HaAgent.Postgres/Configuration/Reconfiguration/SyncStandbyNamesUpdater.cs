@@ -1,6 +1,6 @@
-using HaAgent.Model.Values;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Configuration.Files;
 using HaAgent.Postgres.Connections.Sql;
 using HaAgent.Postgres.Server.Control;
@@ -68,7 +68,11 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
         return problem;
     }
 
-    private async Task<ErrorMessage?> ReloadAsync(string names, bool hasFileChanged, CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> ReloadAsync(
+        string names,
+        bool hasFileChanged,
+        CancellationToken cancellationToken
+    )
     {
         var previousNames = (context.Readings.Latest.Sql as SqlReading.Answered)?.SynchronousStandbyNames;
         if ((hasFileChanged || previousNames != names) && !await context.PgCtl.ReloadAsync())

@@ -1,7 +1,7 @@
-using HaAgent.Model.Values;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings.Dynamic;
+using HaAgent.Model.Values;
 using HaAgent.Platform.FileSystem;
 using HaAgent.Platform.Linux;
 

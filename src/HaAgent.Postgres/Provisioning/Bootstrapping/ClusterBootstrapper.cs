@@ -1,5 +1,5 @@
-using HaAgent.Model.Values;
 using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Platform.FileSystem;
 using HaAgent.Platform.Processes;
 using HaAgent.Postgres.Configuration.Settings;

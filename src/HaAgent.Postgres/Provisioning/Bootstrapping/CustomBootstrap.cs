@@ -1,6 +1,6 @@
-using HaAgent.Model.Values;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Configuration.Files;
 using HaAgent.Postgres.Configuration.Reconfiguration;
 using HaAgent.Postgres.Provisioning.Directories;
@@ -84,7 +84,10 @@ internal sealed class CustomBootstrap(
             cancellationToken
         );
 
-    private async Task<ErrorMessage?> RestoreAndRecoverAsync(BootstrapMethod method, CancellationToken cancellationToken)
+    private async Task<ErrorMessage?> RestoreAndRecoverAsync(
+        BootstrapMethod method,
+        CancellationToken cancellationToken
+    )
     {
         var options = context.Options;
         var reporter = new CopySizeReporter(context);

@@ -1,5 +1,5 @@
-using HaAgent.Model.Values;
 using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Platform.FileSystem;
 using HaAgent.Postgres.Server.Control;
 using HaAgent.Postgres.Server.Monitoring;

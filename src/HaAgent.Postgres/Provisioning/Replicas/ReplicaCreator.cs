@@ -1,6 +1,6 @@
-using HaAgent.Model.Values;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Connections.Libpq;
 using HaAgent.Postgres.Provisioning.Directories;
 using HaAgent.Postgres.Server.Monitoring;

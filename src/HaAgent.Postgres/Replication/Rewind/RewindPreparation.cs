@@ -1,6 +1,6 @@
-using HaAgent.Model.Values;
 using System.Text;
 using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Platform.FileSystem;
 using HaAgent.Postgres.Connections.Libpq;
 using HaAgent.Postgres.Connections.Sql;

@@ -1,7 +1,7 @@
-using HaAgent.Model.Values;
 using System.Collections.Immutable;
 using System.Text.RegularExpressions;
 using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Connections.Sql;
 using Npgsql;
 using static Npgsql.PostgresErrorCodes;

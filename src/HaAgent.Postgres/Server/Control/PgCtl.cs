@@ -132,7 +132,10 @@ internal sealed partial class PgCtl(
     public Task EndLastRequestAsync() => _lastRequest?.EndAsync() ?? Task.CompletedTask;
 
     /// <summary>Runs a request on the thread pool, after the previous request has been ended.</summary>
-    private Task<ErrorMessage?> StartRequest(Func<CancellationToken, Task<ErrorMessage?>> run, CancellationToken cancellationToken)
+    private Task<ErrorMessage?> StartRequest(
+        Func<CancellationToken, Task<ErrorMessage?>> run,
+        CancellationToken cancellationToken
+    )
     {
         var previous = _lastRequest;
         var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

@@ -1,7 +1,7 @@
-using HaAgent.Model.Values;
 using System.Collections.Immutable;
 using System.Globalization;
 using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Platform.Linux;
 using HaAgent.Platform.Processes;
 using HaAgent.Postgres.Configuration.Versions;

@@ -1,7 +1,5 @@
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
-using HaAgent.Model.Server;
-using HaAgent.Model.Settings;
 using HaAgent.Platform.Linux;
 using HaAgent.Platform.Processes;
 using HaAgent.Postgres.Configuration.Settings;

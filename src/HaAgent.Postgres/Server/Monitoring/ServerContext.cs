@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using HaAgent.Model.Server;
 using HaAgent.Platform.FileSystem;
 using HaAgent.Platform.Processes;
 using HaAgent.Postgres.Configuration.Files;

@@ -1,7 +1,6 @@
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Server;
-using HaAgent.Model.Settings;
 using HaAgent.Platform.Linux;
 using HaAgent.Platform.Processes;
 using HaAgent.Postgres.Configuration.Files;

@@ -1,5 +1,4 @@
 using HaAgent.Model.Cluster;
-using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Platform.FileSystem;

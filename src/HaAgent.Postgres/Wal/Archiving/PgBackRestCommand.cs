@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using HaAgent.Model.Formats;
-using HaAgent.Model.Settings;
 using HaAgent.Platform.Processes;
 using HaAgent.Postgres.Configuration.Parameters;
 using HaAgent.Postgres.Server.Monitoring;

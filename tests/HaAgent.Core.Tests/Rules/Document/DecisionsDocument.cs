@@ -1,5 +1,4 @@
 using System.Text;
-using HaAgent.Core.Decisions;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Tests.Rules.Examples;
 using HaAgent.Diagnostics.Explanations;

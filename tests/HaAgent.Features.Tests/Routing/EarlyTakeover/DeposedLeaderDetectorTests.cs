@@ -1,6 +1,5 @@
 using HaAgent.Features.Routing.EarlyTakeover;
 using HaAgent.Model.Cluster;
-using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using static HaAgent.Shared.Agents.NodeStatusBuilder;
 

@@ -78,7 +78,12 @@ public class WalEndpointTests
     {
         using var client = PeerClientFactory.Create();
         var peer = new PeerAddress(new("n2"), $"http://127.0.0.1:{api.Port}/patroni");
-        var error = await client.SendWalAsync(peer, WalCipher.ForThisProcess.PublicKey, Chunk, TimeSpan.FromSeconds(20));
+        var error = await client.SendWalAsync(
+            peer,
+            WalCipher.ForThisProcess.PublicKey,
+            Chunk,
+            TimeSpan.FromSeconds(20)
+        );
         return error?.Text;
     }
 }

@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using HaAgent.Model.Server;
 using HaAgent.Platform.Processes;
 using HaAgent.Postgres.Configuration.Preflight;

@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using HaAgent.Postgres.Configuration.Parameters;
 
 namespace HaAgent.Postgres.Tests.Configuration.Parameters;

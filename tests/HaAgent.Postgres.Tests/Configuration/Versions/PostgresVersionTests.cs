@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using HaAgent.Postgres.Configuration.Versions;
 
 namespace HaAgent.Postgres.Tests.Configuration.Versions;

@@ -1,6 +1,5 @@
 using HaAgent.Model.Server;
 using HaAgent.Shared.Servers;
-using HaAgent.Testing;
 using HaAgent.Testing.Postgres;
 
 namespace HaAgent.Postgres.Tests.Connections.Sql;

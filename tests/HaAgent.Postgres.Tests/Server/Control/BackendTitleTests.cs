@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using HaAgent.Model.Server;
 using HaAgent.Postgres.Server.Control;
 using HaAgent.Postgres.Server.Processes;

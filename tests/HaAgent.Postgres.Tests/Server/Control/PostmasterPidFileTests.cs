@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using HaAgent.Postgres.Server.Control;
 
 namespace HaAgent.Postgres.Tests.Server.Control;

@@ -7,7 +7,6 @@ using HaAgent.Platform.Processes;
 using HaAgent.Postgres.Server.Processes;
 using HaAgent.Shared.Servers;
 using HaAgent.Testing;
-using Npgsql;
 
 namespace HaAgent.Postgres.Tests.Server.Control;
 

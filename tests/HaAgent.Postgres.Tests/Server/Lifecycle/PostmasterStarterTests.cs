@@ -27,8 +27,11 @@ public class PostmasterStarterTests
         await backend.StandardOutput.ReadLineAsync(TestServer.Cancellation);
 
         var start = a.StartAsync(asPrimary: true);
-        await Eventually.HoldsAsync("the start has found the backend", TestServer.WaitTimeout, () =>
-            start.IsCompleted || a.Server.Latest.Process is ServerProcess.SingleUser
+        await Eventually.HoldsAsync(
+            "the start has found the backend",
+            TestServer.WaitTimeout,
+            () => start.IsCompleted || a.Server.Latest.Process is ServerProcess.SingleUser,
+            TestContext.Current.CancellationToken
         );
         input.Close();
 

@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.Server.Monitoring;

@@ -1,4 +1,3 @@
-using System.Text.Json.Nodes;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Postgres.Server.Persistence;

@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
-using HaAgent.Model.Values;
 using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Postgres.Wal.Diverged;
 using HaAgent.Postgres.Wal.Files;
