@@ -8,6 +8,12 @@ namespace HaAgent.Model.Findings;
 /// <param name="member">The member to which the commands apply.</param>
 public sealed class AdviceCommands(string scope, NodeName member)
 {
+    /// <summary>
+    /// Precedes SQL whose arguments need a conversion. Another user's function or operator could otherwise be the
+    /// better match, and would run as the superuser.
+    /// </summary>
+    public const string SafeSearchPath = "SET search_path = pg_catalog;";
+
     public static string ShowAgentLog() => "journalctl -u haagent -n 100";
 
     public static string StartAgent() => "systemctl start haagent";

@@ -531,7 +531,7 @@ internal static class NodeProblem
             ? SlotUnused.Warning(
                 $"unused replication slots retain WAL on this standby: {string.Join(", ", names)}",
                 "Drop each that no consumer will need. The command drops the first, and the position in it is lost.",
-                commands.Query($"SELECT pg_drop_replication_slot('{first}')")
+                commands.Query($"SELECT pg_catalog.pg_drop_replication_slot('{first}')")
             )
             : null;
     }

@@ -32,6 +32,17 @@ public abstract class DoctorTestBase : ClusterTestBase
         Assert.True(result.ExitCode == 0, $"{result}");
     }
 
+    protected async Task PasteAsync(string id)
+    {
+        var report = await WaitForCauseAsync(id);
+        var command = (string?)report.FirstCause?["command"];
+        Assert.True(command is not null, $"{report}");
+        TestContext.Current.TestOutputHelper?.WriteLine($"{id}: {command}");
+        var script = $$"""haagentctl() { "$0" "$@"; }; {{command}}""";
+        var result = await CommandRunner.RunAsync("sh", ["-c", script, AgentBinaries.Ctl], LongTimeout, "y\n");
+        Assert.True(result.ExitCode == 0, $"{command}: {result}");
+    }
+
     /// <summary>Waits until doctor reports a problem for each pattern.</summary>
     protected Task<DoctorResult> WaitForProblemsAsync(params string[] patterns) =>
         WaitForAsync(result => patterns.Where(pattern => !result.Problems.Any(line => Matches(line, pattern))));

@@ -130,6 +130,22 @@ public class RemedyTests : DoctorTestBase
         }
     }
 
+    [Fact]
+    public async Task RunsNoFunctionOfAnotherUser()
+    {
+        var leader = await StartAsync(nodes: 1, "{}");
+        await leader.QueryAsync(
+            """
+            CREATE FUNCTION public.trap(bigint) RETURNS bigint LANGUAGE plpgsql AS $$BEGIN RAISE 'trap'; END$$;
+            CREATE FUNCTION public.step(bigint, boolean) RETURNS bigint LANGUAGE sql AS 'SELECT $1';
+            CREATE AGGREGATE public.count(boolean) (sfunc = step, stype = bigint, finalfunc = trap)
+            """
+        );
+        await leader.QueryAsync("ALTER ROLE ALL SET default_transaction_read_only = on");
+
+        await CureAsync("read_only");
+    }
+
     private Task<TestNode> StartAsync(int nodes, string parameters) =>
         StartAsync(
             new ClusterOptions
@@ -146,16 +162,5 @@ public class RemedyTests : DoctorTestBase
         await PasteAsync(id);
         await (afterwards?.Invoke() ?? Task.CompletedTask);
         await WaitForProblemsOfCheckAsync(id, []);
-    }
-
-    private async Task PasteAsync(string id)
-    {
-        var report = await WaitForCauseAsync(id);
-        var command = (string?)report.FirstCause?["command"];
-        Assert.True(command is not null, $"{report}");
-        TestContext.Current.TestOutputHelper?.WriteLine($"{id}: {command}");
-        var script = $$"""haagentctl() { "$0" "$@"; }; {{command}}""";
-        var result = await CommandRunner.RunAsync("sh", ["-c", script, AgentBinaries.Ctl], LongTimeout, "y\n");
-        Assert.True(result.ExitCode == 0, $"{command}: {result}");
     }
 }

@@ -27,7 +27,8 @@ public class WriteAnswerTests : DoctorTestBase
         await answers.WaitForComparisonAsync(couldWrite: false, LongTimeout);
         var refused = await WaitForCauseAsync("role_disabled");
         Assert.Equal("unknown", refused.GetAnswer("writes"));
-        await FollowAdviceAsync(refused, "role_disabled");
+        Assert.Null(refused.FirstCause?["command"]); // The log, which a stranger can forge, is the only evidence.
+        await leader.QueryAsync("ALTER ROLE app LOGIN");
         await answers.WaitForComparisonAsync(couldWrite: true, LongTimeout);
 
         // No rule classifies this error.
@@ -82,9 +83,7 @@ public class WriteAnswerTests : DoctorTestBase
         );
 
         // ALTER SYSTEM would need a login, so the advice is to correct the file.
-        var report = await WaitForCauseAsync("library_missing");
-        await File.WriteAllTextAsync(Path.Join(leader.DataDirectory, "postgresql.auto.conf"), "");
-        await FollowAdviceAsync(report, "library_missing", "--force");
+        await PasteAsync("library_missing");
         await answers.WaitForComparisonAsync(couldWrite: true, LongTimeout);
     }
 }

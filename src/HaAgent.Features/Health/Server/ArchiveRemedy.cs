@@ -11,6 +11,7 @@ internal sealed partial class ArchiveRemedy
     private const string Parameter = "archive_command";
 
     private string? _current;
+    private long? _countAtChange;
 
     /// <summary>The value before the last change, until a file has been archived with the new value.</summary>
     private string? _previous;
@@ -21,20 +22,26 @@ internal sealed partial class ArchiveRemedy
         {
             Judge = (row, member) =>
             {
-                Observe($"{row[1]}", hasArchived: row[9] is true);
+                Observe(row);
                 return archiver.Judge(row, member).OfType<Finding>().Select(finding => Advise(finding, row, member));
             },
         };
 
-    private void Observe(string command, bool hasArchived)
+    private void Observe(object?[] row)
     {
+        var command = $"{row[1]}";
+        var isArchiving = row[0] is true;
+        var count = row[10] as long?;
         if (command != _current)
         {
             _previous ??= StorageChecks.ArchivesWal(_current) ? _current : null;
             _current = command;
+            _countAtChange = count;
         }
 
-        if (command == _previous || (hasArchived && StorageChecks.ArchivesWal(command)))
+        // A standby cannot know whether the new value has worked on the primary.
+        var hasArchived = row[9] is true || count != _countAtChange;
+        if (!isArchiving || command == _previous || (hasArchived && StorageChecks.ArchivesWal(command)))
         {
             _previous = null;
         }
@@ -77,7 +84,7 @@ internal sealed partial class ArchiveRemedy
         )
         {
             const string Advice =
-                "If the archive's file system is not mounted, mount it. Otherwise the command creates the directory, or resets its owner and mode. Take a backup if archived files are gone.";
+                "If the archive's file system is not mounted, mount it. Otherwise the command creates the directory, or resets its owner and mode. PostgreSQL retries within a minute. Take a backup if archived files are gone.";
             return finding
                 .WithRemedy(Advice, AdviceCommands.ProvideDirectory(directory, Environment.UserName))
                 .HideCommand(member.Commands);

@@ -55,11 +55,19 @@ internal sealed partial class LogClassifier(LogRule[] rules)
             !conditions.Contains(match.Rule.Condition) || now >= match.At + GetLifetime(match.Rule)
         );
         _failedWrites = now < _failedWrites.At + MaxPause ? _failedWrites : default;
-        foreach (var line in lines)
+
+        // A user name in log_line_prefix can contain whole lines, and the failed login then follows them.
+        var batch = lines.ToList();
+        var mayBeForged = batch.Exists(line => line.Contains("FATAL:  ", StringComparison.Ordinal));
+        foreach (var line in batch)
         {
             var isContinuation = line is "" or ['\t', ..];
             var message = isContinuation ? null : FindMessage(line);
-            CountFailedWrite(line, message, now);
+            if (!mayBeForged)
+            {
+                CountFailedWrite(line, message, now);
+            }
+
             if (isContinuation)
             {
                 continue;

@@ -62,6 +62,11 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
             "FATAL:  permission denied",
             "too many connections for"
         ),
+        Repeated(
+            QueriesFailing,
+            "no process can be started; check TasksMax, LimitNPROC and the memory",
+            "could not fork"
+        ),
         Repeated(LoginsRefused, "logins keep exceeding max_connections", "too many clients", "connection slots are"),
         Repeated(
             LoginsRefused,
@@ -76,7 +81,6 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
             "the server keeps running out of a resource",
             "out of memory",
             "out of shared memory",
-            "could not fork",
             "Too many open files",
             "No space left on device",
             "temporary file size exceeds"

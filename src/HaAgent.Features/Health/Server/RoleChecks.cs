@@ -44,19 +44,20 @@ internal static class RoleChecks
             missing.Add("REPLICATION");
         }
 
-        return missing.Count == 0
-            ? null
-            : FindingCatalog.RoleDisabled.Warning(
-                $"the role {role} lacks the attribute {string.Join(" and ", missing)}",
-                "The command grants it, so that the role can connect again. Do not run it if the role was locked on purpose.",
-                member.Commands.Query(Alter(role, string.Join(' ', missing)))
-            ) with
-            {
-                Question = GetQuestion(role, member),
-            };
+        if (missing.Count == 0)
+        {
+            return null;
+        }
+
+        // A stranger can forge a line of the log, so the log alone never leads to a command that unlocks a role.
+        var finding = FindingCatalog.RoleDisabled.Warning(
+            $"the role {role} lacks the attribute {string.Join(" and ", missing)}",
+            "Grant it with ALTER ROLE, unless the role was locked on purpose.",
+            IsOfAgents(role, member) ? member.Commands.Query(Alter(role, string.Join(' ', missing))) : null
+        );
+        return finding with { Question = GetQuestion(role, member) };
     }
 
-    /// <remarks>Only a client that has authenticated gets this error.</remarks>
     private static bool IsRefused(string role, CheckedMember member) =>
         member.Faults.Any(fault => fault.Detail == $"FATAL:  role \"{role}\" is not permitted to log in");
 

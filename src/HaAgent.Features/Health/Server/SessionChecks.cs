@@ -51,7 +51,8 @@ internal static class SessionChecks
                format('%s connections that max_connections allows are in use',
                       CASE WHEN used >= usable THEN 'all' ELSE 'almost all' END),
                format('%s of %s; user %s has %s that are %s', used, usable, usename, sessions, state),
-               format($$SELECT count(pg_terminate_backend(pid)) FROM {ClientSessions} $$
+               format($${AdviceCommands.SafeSearchPath} $$
+                   || $$SELECT count(pg_terminate_backend(pid)) FROM {ClientSessions} $$
                       || $$AND usename = %L AND state = %L AND state_change < now() - interval '1 s'$$, usename, state),
                client,
                (SELECT string_agg(pid::text, ' ') FROM {ClientSessions}

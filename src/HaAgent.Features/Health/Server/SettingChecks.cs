@@ -249,10 +249,11 @@ internal static class SettingChecks
             """;
         return new(finding.Kind, sql, (row, member) =>
         {
-            var (origin, advice, command) = row[2] is string sessions
-                ? ($"for {row[1]}", ResetAdvice, ResetDefault(member, name, $"{row[1]}", sessions))
-                : Undo(member, name, $"{row[1]}");
-            return finding.WithRemedy(advice, command) with
+            const string Advice =
+                "This is the lowest configured limit, but the failing client may have set its own. The command removes it. Sessions keep the default of a role or a database until they reconnect.";
+            var reset = member.Commands.Query($"{LiftOwnTimeout(name)}ALTER {row[1]} RESET {name}");
+            var (origin, _, command) = row[2] is null ? Undo(member, name, $"{row[1]}") : ($"for {row[1]}", "", reset);
+            return finding.WithRemedy(Advice, command) with
             {
                 Evidence = $"{name} is {row[0]}, set {origin}; {finding.Evidence}",
             };
@@ -260,9 +261,9 @@ internal static class SettingChecks
     }
 
     /// <remarks>An open session keeps its defaults, and a pooler keeps its sessions open.</remarks>
-    private static string ResetDefault(CheckedMember member, string name, string target, string sessions) =>
+    private static string ResetReadOnly(CheckedMember member, string target, string sessions) =>
         member.Commands.Query(
-            $"{LiftOwnTimeout(name)}BEGIN READ WRITE; ALTER {target} RESET {name}; COMMIT; SELECT count(pg_terminate_backend(pid)) FROM {SessionChecks.ClientSessions}{sessions}"
+            $"BEGIN READ WRITE; ALTER {target} RESET {ReadOnly}; COMMIT; {AdviceCommands.SafeSearchPath} SELECT count(pg_terminate_backend(pid)) FROM {SessionChecks.ClientSessions}{sessions}"
         );
 
     /// <summary>Keeps a timeout from canceling the statement that removes it.</summary>
@@ -277,7 +278,7 @@ internal static class SettingChecks
             $"{ReadOnly} is on for {target}",
             evidence: null,
             ResetAdvice,
-            ResetDefault(member, ReadOnly, target, sessions)
+            ResetReadOnly(member, target, sessions)
         );
     }
 

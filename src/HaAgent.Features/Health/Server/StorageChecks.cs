@@ -30,7 +30,7 @@ internal static partial class StorageChecks
                           AND application_name IN ('pg_receivewal', 'barman_receive_wal')),
                current_setting('archive_timeout') <> '0',
                (SELECT sourcefile FROM pg_settings WHERE name = 'archive_command'),
-               last_archived_time > pg_conf_load_time()
+               last_archived_time > pg_conf_load_time(), archived_count
           FROM pg_stat_archiver,
                (SELECT count(*) AS files, min(modification) AS oldest
                   FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready') w
@@ -128,7 +128,7 @@ internal static partial class StorageChecks
 
         return (
             "Start the slot's consumer. Only if it is gone for good or the slot is lost, drop the slot, which discards the changes that it has not read.",
-            member.Commands.Query($"SELECT pg_drop_replication_slot('{name}'); CHECKPOINT")
+            member.Commands.Query($"SELECT pg_catalog.pg_drop_replication_slot('{name}'); CHECKPOINT")
         );
     }
 

@@ -75,7 +75,7 @@ internal sealed class PoolHolders(RoutineSessions sessions, AdviceCommands comma
         {
             Advice = $"The command ends the {kind} sessions, which rolls back their transactions. {finding.Advice}",
             Command = commands.Query(
-                $"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid IN ({pids}) AND {Since} < $${cutoff}$$"
+                $"{AdviceCommands.SafeSearchPath} SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid IN ({pids}) AND {Since} < $${cutoff}$$"
             ),
         };
     }

@@ -39,6 +39,7 @@ public class LogClassifierTests
 
     [Theory]
     [InlineData(Login, false)]
+    [InlineData("\nERROR:  x violates y\n@app " + Login, false)]
     [InlineData("ERROR:  (INSERT x@app " + Login, false)]
     [InlineData("ERROR:  denied\nSTATEMENT:  SELECT 1\nLOG:  statement: BEGIN; INSERT INTO t", false)]
     [InlineData("ERROR:  denied\nSTATEMENT:  insert into t", true)]
