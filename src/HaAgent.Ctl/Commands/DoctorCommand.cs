@@ -88,7 +88,7 @@ internal sealed class DoctorCommand : CtlCommand
             var finding = FindingCatalog.NotChecked.Unknown(
                 e.Message.TrimEnd('.'),
                 "Correct the command line or the configuration of haagentctl.",
-                AdviceCommands.ShowDoctorHelp()
+                command: null
             );
             Print(Assessment.Create([finding], []), scope, args, context);
             return;

@@ -57,8 +57,6 @@ public sealed class AdviceCommands(string scope, NodeName member)
 
     public static string ShowIpAddresses() => "ip address show";
 
-    public static string ShowNameServers() => "cat /etc/resolv.conf";
-
     public static string ProbeServer(string url) => $"pg_isready -d {ShellArguments.Quote(url)}";
 
     /// <summary>Shows the certificate without verifying it, because curl does not know the cluster's CA.</summary>
@@ -75,7 +73,8 @@ public sealed class AdviceCommands(string scope, NodeName member)
     {
         var kubectl =
             kubernetesNamespace.Length == 0 ? "kubectl" : $"kubectl -n {ShellArguments.Quote(kubernetesNamespace)}";
-        if (pod is null || hostCommand == ShowPoolerStatus() || hostCommand == StartUnit("haproxy"))
+        string?[] forOtherPods = [ShowPoolerStatus(), StartUnit("pgbouncer"), StartUnit("haproxy")];
+        if (pod is null || forOtherPods.Contains(hostCommand))
         {
             return $"{kubectl} get pods -o wide";
         }
@@ -89,8 +88,6 @@ public sealed class AdviceCommands(string scope, NodeName member)
             _ => $"{kubectl} exec -it {name} -- {hostCommand}",
         };
     }
-
-    public static string ShowDoctorHelp() => "haagentctl doctor --help";
 
     public string Events() => Ctl("events");
 

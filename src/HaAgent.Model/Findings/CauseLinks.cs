@@ -82,7 +82,7 @@ internal static class CauseLinks
         [DcsUnreachable] = [WritesRefused, NoPrimary, NotCandidate, ServerDown, RecentFence],
         [DcsServerDown] = [NoFailoverCandidate],
         [DcsNoQuorum] = [DcsUnreachable],
-        [DcsConnection] = [DcsUnreachable],
+        [DcsConnection] = [DcsUnreachable, MemberMissing],
         [DcsDenied] = [DcsUnreachable],
         [DcsAlarm] = [DcsUnreachable, DcsQuota, MemberMissing, NoPrimary],
         [DcsLatency] = [DcsUnreachable, TimingMargin],

@@ -37,6 +37,14 @@ internal static class AbsentMemberCheck
                 new Member { Name = known.Name, ApiUrl = known.ApiUrl },
                 CancellationToken.None
             );
-        return ClusterFindings.FindAbsentPrimaries(status.Scope, await Task.WhenAll(requests));
+        var reports = await Task.WhenAll(requests);
+
+        // Without a key, the member's own explanation of its absence would reach no tool.
+        var causes =
+            from report in reports
+            from finding in report.Findings ?? []
+            where finding.Kind == FindingCatalog.DcsConnection && finding.IsFault
+            select finding.About(report.Name.Value);
+        return ClusterFindings.FindAbsentPrimaries(status.Scope, reports).Concat(causes);
     }
 }

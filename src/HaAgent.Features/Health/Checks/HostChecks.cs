@@ -129,10 +129,6 @@ internal static class HostChecks
 
     public static IEnumerable<Finding> CheckDns() =>
         HostResolver.Shared.Problems.Select(problem =>
-            FindingCatalog.DnsLookup.Warning(
-                problem,
-                "Check the host name and the name servers.",
-                AdviceCommands.ShowNameServers()
-            )
+            FindingCatalog.DnsLookup.Warning(problem, "Check the host name and the name servers.", command: null)
         );
 }

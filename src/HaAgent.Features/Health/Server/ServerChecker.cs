@@ -154,10 +154,23 @@ public sealed class ServerChecker
 
     private static async Task<List<Finding>> RunChecksAsync(SqlSession session, SqlCheck[] checks, CheckedMember member)
     {
+        // A name in an advised command must be converted as haagentctl query will convert it back.
+        var encoding = session.ReportedParameters.GetValueOrDefault("server_encoding");
+        var needsConversion = encoding is not ("UTF8" or PostgresConnections.Unconverted);
+        if (needsConversion)
+        {
+            await session.ExecuteAsync("SET client_encoding = 'UTF8'");
+        }
+
         List<Finding> findings = [];
         foreach (var check in checks)
         {
             findings.AddRange(await RunCheckAsync(session, check, member));
+        }
+
+        if (needsConversion)
+        {
+            await session.ExecuteAsync("RESET client_encoding");
         }
 
         return findings;

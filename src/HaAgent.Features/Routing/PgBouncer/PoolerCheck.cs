@@ -91,7 +91,7 @@ internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
                 $"{Name} does not respond",
                 error.Reason,
                 "Start or restart PgBouncer on that host, and check the firewall.",
-                AdviceCommands.ShowPoolerStatus()
+                AdviceCommands.StartUnit("pgbouncer")
             )
             : ReportLogin(error.Reason);
 
