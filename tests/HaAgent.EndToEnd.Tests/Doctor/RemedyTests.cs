@@ -1,6 +1,5 @@
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
-using HaAgent.Testing.Processes;
 using Npgsql;
 
 namespace HaAgent.EndToEnd.Tests.Doctor;
