@@ -28,7 +28,7 @@ public class AdvicePlatformTests
             select Adapt(new(IsContainer: true, KubernetesNamespace: ""), (string)method.Invoke(null, null)!);
 
         Assert.Contains("kubectl delete pod db-1", commands);
-        Assert.Contains("kubectl exec -it db-1 -- cat /etc/resolv.conf", commands);
+        Assert.Contains("kubectl exec -it db-1 -- ip address show", commands);
         Assert.All(commands, command => Assert.DoesNotMatch("(system|journal|timedate|etcd)ctl", command));
     }
 
