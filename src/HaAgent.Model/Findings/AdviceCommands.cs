@@ -9,7 +9,7 @@ namespace HaAgent.Model.Findings;
 public sealed class AdviceCommands(string scope, NodeName member)
 {
     /// <summary>
-    /// Precedes SQL whose arguments need a conversion. Another user's function or operator could otherwise be the
+    /// Precedes SQL that relies on implicit casts. Another user's function or operator could otherwise be the
     /// better match, and would run as the superuser.
     /// </summary>
     public const string SafeSearchPath = "SET search_path = pg_catalog;";

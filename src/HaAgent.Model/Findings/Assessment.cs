@@ -94,7 +94,7 @@ public sealed record Assessment(
             return new(question, severity, kind, Qualify(facts.FirstOrDefault(), worst.Cause));
         }
 
-        // That backups are not checked is no reason to answer "yes".
+        // BackupMissing passes only with "base backups are not checked", which alone must not lead to "yes".
         var isMeasured = passed.Exists(fact => facts.Contains(fact.Cause) && fact.Kind != FindingCatalog.BackupMissing);
         if (!isMeasured)
         {

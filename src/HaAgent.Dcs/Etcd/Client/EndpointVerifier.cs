@@ -173,7 +173,8 @@ internal sealed class EndpointVerifier(EtcdConnection connection, DcsMark record
         };
     }
 
-    /// <summary>Returns whether the node has used another etcd. A deletion does not lower the revision.</summary>
+    /// <summary>Returns whether this etcd has another cluster ID, or a lower revision, than the node record.</summary>
+    /// <remarks>An etcd from which only the cluster's keys were deleted still matches the record.</remarks>
     private bool DiffersFromRecord(ResponseHeader read) =>
         recordedMark.ClusterId != 0
         && (read.ClusterId != recordedMark.ClusterId || read.Revision < recordedMark.Version.ToNumber());
@@ -182,7 +183,7 @@ internal sealed class EndpointVerifier(EtcdConnection connection, DcsMark record
     {
         var comparison = new EtcdComparison(connection, new(connection.Now + Timeout, CancellationToken.None));
 
-        // An etcd with several members was joined on purpose, but a package starts a single one on every host.
+        // Only an etcd with one member can exist by accident: Debian's package starts one on every host.
         var mayBeStray = differsFromRecord && !await comparison.HasSeveralMembersAsync(reference);
         var addresses = await comparison.CompareAllAsync(reference, Endpoints.Select(endpoint => endpoint.Address));
         _search = new SearchResult(

@@ -39,7 +39,7 @@ internal static class AbsentMemberCheck
             );
         var reports = await Task.WhenAll(requests);
 
-        // Without a key, the member's own explanation of its absence would reach no tool.
+        // haagentctl asks only the members that have a key in the DCS, so forward why this one cannot reach the DCS.
         var causes =
             from report in reports
             from finding in report.Findings ?? []

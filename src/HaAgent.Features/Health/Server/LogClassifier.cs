@@ -56,7 +56,8 @@ internal sealed partial class LogClassifier(LogRule[] rules)
         );
         _failedWrites = now < _failedWrites.At + MaxPause ? _failedWrites : default;
 
-        // A user name in log_line_prefix can contain whole lines, and the failed login then follows them.
+        // With %u in log_line_prefix, a client can forge log lines by putting newlines in its user name. Its login then
+        // fails with FATAL, so the lines that are read together with such a message prove no failed write.
         var batch = lines.ToList();
         var mayBeForged = batch.Exists(line => line.Contains("FATAL:  ", StringComparison.Ordinal));
         foreach (var line in batch)
@@ -131,10 +132,7 @@ internal sealed partial class LogClassifier(LogRule[] rules)
 
     private void CountFailedWrite(string line, string? message, Instant now)
     {
-        if (
-            message?.Split(':')[0]
-            is not (null or "DETAIL" or "HINT" or "QUERY" or "CONTEXT" or "LOCATION" or "STATEMENT")
-        )
+        if (message is not null && !IsSecondaryMessage(message))
         {
             _isInError = StatementError().IsMatch(message);
         }
@@ -169,6 +167,9 @@ internal sealed partial class LogClassifier(LogRule[] rules)
             _otherError = (text, text == _otherError.Text ? _otherError.Count + 1 : 1, now);
         }
     }
+
+    private static bool IsSecondaryMessage(string message) =>
+        message.Split(':')[0] is "DETAIL" or "HINT" or "QUERY" or "CONTEXT" or "LOCATION" or "STATEMENT";
 
     private static bool IsOwnPing(string message) =>
         message.Contains($"database \"{ServerPing.Database}\"", StringComparison.Ordinal);
