@@ -167,7 +167,8 @@ internal sealed class ZooKeeperDcs : CachingDcs, IAgentDcs
             while (true)
             {
                 var notified = WaitForNotificationAsync();
-                var call = new DcsCall(_connection.Now + (2 * _connection.RequestTimeout), cancellationToken);
+                var timeout = _connection.RequestTimeout + _connection.ResponseTimeout;
+                var call = new DcsCall(_connection.Now + timeout, cancellationToken);
                 var isRecent = _connection.Now < refreshedAt + GetRefreshInterval();
                 if (!isRecent || !await _nodes.Session.RunAsync(call, _nodes.FollowAsync))
                 {

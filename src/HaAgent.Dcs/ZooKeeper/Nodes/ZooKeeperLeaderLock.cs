@@ -5,6 +5,7 @@ using HaAgent.Dcs.Transport;
 using HaAgent.Dcs.ZooKeeper.Client;
 using HaAgent.Dcs.ZooKeeper.Protocol;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.ZooKeeper.Nodes;
 
@@ -20,6 +21,9 @@ internal sealed class ZooKeeperLeaderLock(
     MemberNameOwnership ownership
 ) : SessionLeaderLock(connection.Options.Self, nodes.Cache, ownership, connection.Clock)
 {
+    /// <summary>The first attempt that required the current version of the renewal record.</summary>
+    private RenewalAttempt? _firstAttempt;
+
     public override async Task<WriteOutcome> ReleaseAsync(DcsCall call)
     {
         HeldKey = null;
@@ -67,8 +71,7 @@ internal sealed class ZooKeeperLeaderLock(
                 session.Disconnect();
             }
 
-            var attempt = await session.RunAsync(call, channel => CommitAsync(channel, rewritesKey, precondition));
-            return attempt is { Outcome: LeaseOutcome.Held } ? attempt with { SentAt = sentAt } : attempt;
+            return await session.RunAsync(call, channel => CommitAsync(channel, rewritesKey, precondition, sentAt));
         }
     }
 
@@ -90,8 +93,19 @@ internal sealed class ZooKeeperLeaderLock(
     }
 
     /// <returns>Null if the transaction was outdated.</returns>
-    private async Task<LeaseResult?> CommitAsync(ZooKeeperChannel channel, bool rewritesKey, Precondition precondition)
+    private async Task<LeaseResult?> CommitAsync(
+        ZooKeeperChannel channel,
+        bool rewritesKey,
+        Precondition precondition,
+        Instant sentAt
+    )
     {
+        // This read needs no disk, unlike the refresh for which the watch may be waiting.
+        if (_firstAttempt is not null)
+        {
+            await nodes.FollowAsync(channel);
+        }
+
         var (listing, id) = (nodes.Cache.Current, channel.Session.Id);
         var replacesKey = listing.Leader is { } key && key.Lease != id;
         var isCacheSufficient = nodes.Cache.ConfirmedAt is not null && !replacesKey;
@@ -114,21 +128,22 @@ internal sealed class ZooKeeperLeaderLock(
         // The server may have granted another session timeout than the ttl that was requested.
         var guarantee = TimeSpan.FromTicks(Math.Min(channel.Session.Timeout.Ticks, connection.Timing.Ttl.Ticks));
         var renewal = RenewalRecord.Format(Self, id, guarantee, listing.Leader?.CreateRevision);
-        var transaction = nodes.Begin(listing).Set(RenewalRecord.KeyName, renewal);
+        var result = new LeaseResult(LeaseOutcome.Held, sentAt, guarantee, $"session {id}") { LeaseId = id };
         var mustAttachKey = rewritesKey || listing.Leader?.Lease != id;
-        if (mustAttachKey)
+        if (!mustAttachKey && FindLateRenewal(listing) is { } late)
         {
-            // A Patroni member writes no renewal, so only these keys show that it has led in the meantime.
-            Array.ForEach(LeaderRecords, name => transaction.Expect(name));
-            transaction.Attach(DcsKeys.Leader, Self.Value);
+            _firstAttempt = null;
+            return late;
         }
-        else
+
+        var version = listing.GetVersion(RenewalRecord.KeyName);
+        if (_firstAttempt?.RequiredVersion != version)
         {
-            transaction.Expect(DcsKeys.Leader);
+            _firstAttempt = new(listing.Epoch, version, renewal, result);
         }
 
         RecordAttempt(id);
-        var isApplied = await nodes.CommitAsync(channel, transaction.Request);
+        var isApplied = await nodes.CommitAsync(channel, CreateRenewal(listing, renewal, mustAttachKey));
         var held = nodes.Cache.Current.Leader;
         if (!isApplied || held?.Lease != id)
         {
@@ -136,6 +151,43 @@ internal sealed class ZooKeeperLeaderLock(
         }
 
         RecordHeld(held, listing.Epoch);
-        return new LeaseResult(LeaseOutcome.Held, SentAt: default, guarantee, $"session {id}") { LeaseId = id };
+        _firstAttempt = null;
+        return result;
     }
+
+    private MultiRequest CreateRenewal(KeyListing listing, string renewal, bool attachesKey)
+    {
+        var transaction = nodes.Begin(listing).Set(RenewalRecord.KeyName, renewal);
+        if (!attachesKey)
+        {
+            return transaction.Expect(DcsKeys.Leader).Request;
+        }
+
+        // A Patroni member writes no renewal, so only these keys show that it has led in the meantime.
+        Array.ForEach(LeaderRecords, name => transaction.Expect(name));
+        return transaction.Attach(DcsKeys.Leader, Self.Value).Request;
+    }
+
+    /// <summary>Returns the result of a recent attempt that has timed out but was applied; otherwise null.</summary>
+    /// <remarks>
+    /// With slow disks, no time may be left for another transaction. Any attempt with the same required version could
+    /// have been the one that was applied, so the lease counts from the first.
+    /// </remarks>
+    private LeaseResult? FindLateRenewal(KeyListing listing)
+    {
+        if (_firstAttempt is not { } attempt || attempt.Epoch != listing.Epoch || listing.Leader != HeldKey)
+        {
+            return null;
+        }
+
+        var isApplied =
+            listing.GetVersion(RenewalRecord.KeyName) != attempt.RequiredVersion
+            && listing.Find(RenewalRecord.KeyName)?.Value == attempt.Value;
+        var isRecent = connection.Now < attempt.Result.SentAt + (attempt.Result.GuaranteedFor / 2);
+        return isApplied && isRecent ? attempt.Result : null;
+    }
+
+    /// <param name="Value">The renewal record that the attempt writes, which names its session.</param>
+    /// <param name="Result">The result if the attempt is applied.</param>
+    private sealed record RenewalAttempt(long Epoch, DcsVersion RequiredVersion, string Value, LeaseResult Result);
 }
