@@ -1,4 +1,5 @@
 using HaAgent.Core.Node;
+using HaAgent.Core.State.Sync;
 using HaAgent.Model.Cluster;
 using HaAgent.Runtime.Housekeeping;
 using HaAgent.Shared.Nodes;
@@ -12,10 +13,17 @@ public class PromotionCheckpointTests
 
     [Theory]
     [InlineData("b", 0.5, false)]
-    [InlineData("b", 2, true)]
-    [InlineData("", 2, false)]
-    [InlineData("", 4, true)]
-    public void IsDelayed_WhileItWouldBlockCommits(string standbyNames, double secondsSincePromotion, bool isDue)
+    [InlineData("b", 8, false)]
+    [InlineData("b", 31, true)]
+    [InlineData("", 7, false)]
+    [InlineData("", 9, true)]
+    [InlineData("", 9, false, true)]
+    public void IsDelayed_WhileItWouldBlockCommits(
+        string standbyNames,
+        double secondsSincePromotion,
+        bool isDue,
+        bool hasWaitingCommits = false
+    )
     {
         var promotedAt = Given.Now - TimeSpan.FromSeconds(secondsSincePromotion);
         NodeView view = Given
@@ -23,12 +31,19 @@ public class PromotionCheckpointTests
             .WithSyncStandbys(0, "b")
             .WithState(state => state.With(new() { PromoteCheckpoint = CheckpointState.Due }))
             .WithState(state => state with { Server = state.Server with { PromotedAt = promotedAt } });
-        var sql = view.Sql()! with { SynchronousStandbyNames = standbyNames, WalSenders = [] };
+        var sql = view.Sql()! with
+        {
+            SynchronousStandbyNames = standbyNames,
+            WalSenders = [],
+            HasWaitingCommits = hasWaitingCommits,
+        };
+        var firstProbe = sql with { QueriedAt = promotedAt + TimeSpan.FromSeconds(standbyNames == "" ? 5 : 0) };
 
         var tasks = HousekeepingPlanner.GetDueTasks(
             view with
             {
                 Postgres = view.Postgres with { Sql = sql },
+                State = view.State with { Replication = StandbyProgress.None.WithProbe(firstProbe) },
             },
             Identity
         );

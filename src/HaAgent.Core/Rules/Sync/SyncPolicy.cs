@@ -223,15 +223,23 @@ internal static class SyncPolicy
         && view.Sql() is { InRecovery: false, SynchronousStandbyNames.Length: > 0 } sql
         && !view.State.Replication.ParsedNames.Names.Any(SyncCandidates.GetConfirmedLsns(sql).ContainsKey);
 
-    /// <summary>Returns whether the server was just promoted, and has found no synchronous standby.</summary>
+    /// <summary>Returns whether the server was just promoted, and may have to continue without a standby.</summary>
     /// <remarks>
     /// Commits keep waiting until the checkpointer loads the empty <c>synchronous_standby_names</c>, which it does not
     /// do during an immediate checkpoint.
     /// </remarks>
-    public static bool IsBecomingAsynchronous(NodeView view) =>
-        view.At < view.State.Server.PromotedAt + CheckpointerReloadTimeout
-        && view.Settings.Sync.IsOn
-        && view.Sql() is { SynchronousStandbyNames: "" };
+    public static bool IsBecomingAsynchronous(NodeView view)
+    {
+        var isNewPrimary = view.At < view.State.Server.PromotedAt + view.Settings.Ttl;
+        if (!isNewPrimary || view.Settings.Sync is not { IsOn: true, IsStrict: false } || view.Sql() is not { } sql)
+        {
+            return false;
+        }
+
+        return sql.SynchronousStandbyNames.Length == 0
+            ? sql.HasWaitingCommits || view.At < view.State.Replication.NamesSince + CheckpointerReloadTimeout
+            : view.Cluster is { } cluster && GetTrustedStandbys(view, sql, cluster).IsEmpty;
+    }
 
     /// <summary>
     /// Returns how soon the leader of a synchronous cluster probes its server again, or null for the normal interval.

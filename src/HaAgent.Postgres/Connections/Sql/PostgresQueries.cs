@@ -135,8 +135,7 @@ internal static class PostgresQueries
                overrides.has_local OR {HasLocalSubscription},
                current_setting('synchronized_standby_slots', true),
                current_setting('wal_log_hints') = 'on' OR current_setting('data_checksums') = 'on',
-               NOT r.in_recovery AND current_setting('synchronous_standby_names') <> ''
-                   AND EXISTS (SELECT FROM pg_stat_get_activity(NULL) WHERE wait_event = 'SyncRep')
+               NOT r.in_recovery AND EXISTS (SELECT FROM pg_stat_get_activity(NULL) WHERE wait_event = 'SyncRep')
           FROM (SELECT pg_is_in_recovery() AS in_recovery) r
          CROSS JOIN pg_control_checkpoint() c
          CROSS JOIN pg_control_recovery() m
