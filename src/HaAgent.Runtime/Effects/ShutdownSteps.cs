@@ -291,7 +291,7 @@ internal sealed class ShutdownSteps(
 
         // The shutdown checkpoint is on disk. Clients are waiting, so give the archiver and the WAL senders only a
         // short time: they can resume after the restart.
-        return await WaitBrieflyForExitAsync(CancellationToken.None)
+        return await WaitBrieflyForExitAsync(StallTimeout, CancellationToken.None)
             ? new JobResult.Done()
             : await StopImmediatelyAsync(CancellationToken.None);
     }
@@ -345,7 +345,7 @@ internal sealed class ShutdownSteps(
         {
             var stallTimeout = stop.WillRejoin ? RejoinStallTimeout : FastShutdownTimeout;
             var hasExited = stop is { WillRejoin: true, MayBlockCommits: true }
-                ? await WaitBrieflyForExitAsync(cancellationToken)
+                ? await WaitBrieflyForExitAsync(stallTimeout, cancellationToken)
                 : await WaitWhileProgressingAsync(stallTimeout, cancellationToken);
             return hasExited ? new JobResult.Done() : await StopImmediatelyAsync(cancellationToken);
         }
@@ -388,7 +388,7 @@ internal sealed class ShutdownSteps(
     }
 
     /// <summary>Waits a short time for the exit, and longer only for an archiver that must not be killed.</summary>
-    private async Task<bool> WaitBrieflyForExitAsync(CancellationToken cancellationToken)
+    private async Task<bool> WaitBrieflyForExitAsync(TimeSpan stallTimeout, CancellationToken cancellationToken)
     {
         if (await postgres.WaitForExitAsync(Now + RestartExitTimeout, cancellationToken))
         {
@@ -396,8 +396,8 @@ internal sealed class ShutdownSteps(
         }
 
         var wait = await postgres.GetShutdownWaitAsync(Now + ProbeTimeout, cancellationToken);
-        return wait is { MayTruncateArchive: true }
-            && await WaitWhileProgressingAsync(RejoinStallTimeout, cancellationToken);
+        return wait is { MayTruncateArchive: true } or { Stage: ShutdownStage.DiskHung }
+            && await WaitWhileProgressingAsync(stallTimeout, cancellationToken);
     }
 
     /// <summary>Stops the server with an immediate shutdown, and with SIGKILL if it does not exit.</summary>

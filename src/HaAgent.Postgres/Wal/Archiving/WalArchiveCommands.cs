@@ -43,8 +43,8 @@ internal sealed partial class WalArchiveCommands(ServerClient context)
         TimeSpan timeout,
         CancellationToken cancellationToken
     ) =>
-        await FetchAsync(file, timeout, cancellationToken) is { } restored
-        && UnixFileSystem.IsCopy(Path.Combine(context.DataDirectory, path), restored);
+        await FetchAsync(file, timeout, cancellationToken) is ({ Succeeded: true }, { Exists: true } restored)
+        && UnixFileSystem.IsCopy(Path.Combine(context.DataDirectory, path), restored.FullName);
 
     /// <summary>Returns whether <c>restore_command</c> delivers a shorter segment than the local one.</summary>
     /// <param name="path">The local file, relative to the data directory.</param>
@@ -61,20 +61,29 @@ internal sealed partial class WalArchiveCommands(ServerClient context)
             return false;
         }
 
-        return await FetchAsync(file, timeout, cancellationToken) is { } restored
-            && new FileInfo(restored).Length < new FileInfo(Path.Combine(context.DataDirectory, path)).Length;
+        if (await FetchAsync(file, timeout, cancellationToken) is not ({ } result, { Exists: true } restored))
+        {
+            return false;
+        }
+
+        // A decompressor fails on a truncated file, after it has written the part that it could read.
+        var hasReadFile = result.Succeeded || (result.ExitCode is not null && restored.Length > 0);
+        return hasReadFile && restored.Length < new FileInfo(Path.Combine(context.DataDirectory, path)).Length;
     }
 
-    /// <summary>Returns the path of a copy of an archived file, or null if it cannot be fetched.</summary>
-    private async Task<string?> FetchAsync(string file, TimeSpan timeout, CancellationToken cancellationToken)
+    /// <summary>Runs <c>restore_command</c> with a temporary target. Returns null if there is no command.</summary>
+    private async Task<(ProcessResult Result, FileInfo Restored)?> FetchAsync(
+        string file,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         const string Target = KeptWalDirectory.RelativePath + "/restored";
         var restored = Path.Combine(context.DataDirectory, Target);
         File.Delete(restored);
-        var hasSucceeded =
-            context.FindRestoreCommand() is { } template
-            && (await RunAsync(template, file, Target, timeout, cancellationToken)).Succeeded;
-        return hasSucceeded && File.Exists(restored) ? restored : null;
+        return context.FindRestoreCommand() is { } template
+            ? (await RunAsync(template, file, Target, timeout, cancellationToken), new FileInfo(restored))
+            : null;
     }
 
     /// <summary>

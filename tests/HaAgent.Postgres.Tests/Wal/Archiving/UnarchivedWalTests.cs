@@ -55,17 +55,16 @@ public class UnarchivedWalTests
         await WaitUntilArchivedAsync(a, duplicate);
     }
 
-    [Fact]
-    public async Task KeepsASegment_WhileTheArchiveHasOnlyAPartOfIt()
+    [Theory]
+    [InlineData("cp ../archive/%f %p")]
+    [InlineData("cp ../archive/%f %p && test $(wc -c <%p) -gt 4")] // Fails after writing the part, as gunzip does.
+    public async Task KeepsASegment_WhileTheArchiveHasOnlyAPartOfIt(string restoreCommand)
     {
         await using var a = await StartPrimaryAsync(change: configuration =>
         {
             EnableArchiving(configuration);
             GetParameters(configuration)["archive_command"] = "test -f ../archive/%f || cp %p ../archive/%f";
-            configuration["postgresql"]!["recovery_conf"] = new JsonObject
-            {
-                ["restore_command"] = "cp ../archive/%f %p",
-            };
+            configuration["postgresql"]!["recovery_conf"] = new JsonObject { ["restore_command"] = restoreCommand };
         });
         await using var b = await a.StartReplicaAsync("b");
         var truncated = await WriteAsync(a);
