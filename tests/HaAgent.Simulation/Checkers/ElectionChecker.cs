@@ -55,7 +55,7 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantJudge judge)
         }
     }
 
-    /// <summary>Called when the leader key is deleted or expires.</summary>
+    /// <summary>Called when the leader key is deleted, expires or is replaced.</summary>
     public void OnLockLost(SimNode? leader)
     {
         if (leader is not null && _promoting.Remove(leader))

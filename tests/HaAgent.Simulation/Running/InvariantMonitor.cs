@@ -334,6 +334,12 @@ internal sealed class InvariantMonitor
             return;
         }
 
+        // On Kubernetes, the winner replaces the expired lock, so the key is never empty.
+        if (_cluster.Find(before) is { } replaced)
+        {
+            _elections.OnLockLost(replaced);
+        }
+
         _takeovers.OnLockAcquired(before, holder);
         _failovers.OnLockAcquired();
         WriteRecovery.OnLockAcquired(holder);
