@@ -35,7 +35,8 @@ internal static class PromotionDeadline
     public static TimeSpan? GetStartupStall(NodeView view)
     {
         var mayBeCausedByCommands =
-            view.Directory() is { HasStandbySignal: true } && !view.State.PromotionProgress.HasStalled;
+            view.Directory() is { HasStandbySignal: true, HasBackupLabel: false }
+            && !view.State.PromotionProgress.HasStalled;
         var isEnabled = view.Settings is { StepDown.IsEnabled: true, Standby: null };
         if (!isEnabled || !mayBeCausedByCommands || StalledStartup.Describe(view) is null)
         {
