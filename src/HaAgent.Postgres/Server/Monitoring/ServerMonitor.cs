@@ -432,10 +432,10 @@ internal sealed class ServerMonitor : IAsyncDisposable
 
     private async Task PollDiskAsync()
     {
+        var timeout = DiskTimeout;
         try
         {
             var process = _context.Postmaster.Process;
-            var timeout = DiskTimeout;
             if (NeedsWalEnd(process))
             {
                 // Only a disk that responds gets the longer time.
@@ -466,9 +466,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
         }
         catch (TimeoutException)
         {
-            PublishUnreadable(
-                $"the disk of {_context.DataDirectory} has not responded for {DiskTimeout.TotalSeconds:0} s"
-            );
+            PublishUnreadable($"the disk of {_context.DataDirectory} has not responded for {timeout.TotalSeconds:0} s");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
