@@ -79,6 +79,9 @@ internal static class TakeoverExamples
             .With(view => view with { Postgres = view.Postgres with { Startup = startup } });
     }
 
+    private static Given WithBackupLabel(Given given) =>
+        given.WithDirectory(((NodeView)given).Directory()! with { HasBackupLabel = true });
+
     private static Given CrashedReplica() =>
         Given.Stopped().WithState(s => s.With(new() { Record = new() { Upstream = new(new("a"), "postgres://a") } }));
 
@@ -144,6 +147,17 @@ internal static class TakeoverExamples
             ReasonId.StartingAsReplica,
             "the startup of the last leader's standby has stalled without recovery commands too",
             StalledAfterLossOf("b").WithState(s => s.Apply(new PromotionStalled()))
+        ),
+        Expect<Decision.Fence>(
+            ReasonId.PromotionStalled,
+            "the startup of a standby has stalled, and only /sync shows that it was the last leader",
+            StalledAfterLossOf("a")
+                .WithCluster(cluster => cluster with { Sync = cluster.Sync with { Leader = new("b") } })
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.StartingAsReplica,
+            "the startup of the last leader's restored backup has stalled",
+            WithBackupLabel(StalledAfterLossOf("b"))
         ),
         Expect<Decision.Wait>(
             ReasonId.StartingAsReplica,

@@ -1,0 +1,54 @@
+using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+
+namespace HaAgent.EndToEnd.Tests.Settings;
+
+/// <summary>Tests files of the host that PostgreSQL and libpq accept.</summary>
+public class HostConfigurationTests : ClusterTestBase
+{
+    [Fact]
+    public async Task RewritesPgHba_WhenItIsAMountedFile()
+    {
+        Assert.SkipUnless(ServiceUser.IsRoot, "This user cannot create a mount namespace.");
+        var node = await StartAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
+        var path = Path.Combine(node.DataDirectory, "pg_hba.conf");
+        var rules = new JsonArray("local all all trust", "host all all all trust", "host all intruder all reject");
+        await node.KillHostAsync();
+        Configure(node, new() { ["pg_hba"] = rules });
+
+        node.Start(wrapper: ["unshare", "-m", "sh", "-c", """mount --bind "$0" "$0" && exec "$@" """, path]);
+
+        await Cluster.WaitForLeaderAsync(LongTimeout);
+        Assert.Equal("host all intruder all reject", File.ReadLines(path).Last());
+    }
+
+    [Fact]
+    public async Task UsesThePasswordForLocalhost_OnTheDefaultSocket()
+    {
+        var node = await StartAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
+        var path = Path.Combine(node.RootDirectory, "passwords");
+        await node.QueryAsync($"COPY (SELECT 'localhost:*:*:postgres:from-file') TO PROGRAM 'cat >{path}'");
+        await node.QueryAsync("ALTER ROLE postgres PASSWORD 'from-file'");
+        await node.KillHostAsync();
+        var section = new JsonObject
+        {
+            ["use_unix_socket"] = true,
+            ["parameters"] = new JsonObject { ["unix_socket_directories"] = "/tmp" },
+            ["pg_hba"] = new JsonArray("local all all md5", "host all all all trust"),
+            ["authentication"] = new JsonObject { ["superuser"] = new JsonObject { ["password"] = null } },
+        };
+        Configure(node, section);
+
+        node.Start(environment: new Dictionary<string, string?> { ["PGPASSFILE"] = path });
+
+        await Cluster.WaitForLeaderAsync(LongTimeout);
+        await Eventually.HoldsAsync("the agent is logged in through the socket", ShortTimeout, async () =>
+            await node.QueryAsync("SELECT count(*) FROM pg_stat_activity WHERE client_port = -1") != "0"
+        );
+    }
+
+    private static void Configure(TestNode node, JsonObject section) =>
+        node.WriteConfiguration(node.Configuration with { LocalOverrides = new() { ["postgresql"] = section } });
+}
