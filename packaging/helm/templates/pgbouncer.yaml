@@ -101,7 +101,7 @@ spec:
         - name: prepare
           args: [sh, -e, /etc/pgbouncer/prepare.sh]
           {{- include "haagent.poolerContainer" . | nindent 10 }}
-        # A sidecar stops last. PgBouncer waits for its clients, and must follow the leader until it has exited.
+        # A sidecar stops last, so PgBouncer follows the leader for as long as it accepts connections.
         - name: follower
           restartPolicy: Always
           args: [haagent, --follow-leader, /etc/pgbouncer/follower.yml]
@@ -111,6 +111,9 @@ spec:
           args: [bash, /etc/pgbouncer/run.sh]
           ports: [{name: pgbouncer, containerPort: 6432}]
           readinessProbe: {tcpSocket: {port: pgbouncer}, periodSeconds: 2}
+          # After SIGTERM, PgBouncer would keep its clients but refuse the follower, and so miss a leader change.
+          # Wait until the Service has dropped the Pod, let the transactions end, and then close the connections.
+          lifecycle: {preStop: {exec: {command: [sh, -c, "sleep 3; kill -INT 1; sleep 5; kill -QUIT 1"]}}}
           {{- include "haagent.poolerContainer" . | nindent 10 }}
       volumes:
         - {name: files, configMap: {name: {{ .Release.Name }}-pooler}}
