@@ -96,6 +96,20 @@ public sealed partial class HostResolver
             ? address.ToString()
             : host;
 
+    /// <summary>Returns the last good addresses if a lookup does not succeed now. Blocks for up to 100 ms.</summary>
+    /// <returns>Empty if DNS works, if the name is gone, or if <paramref name="host"/> is not a host name.</returns>
+    public ImmutableArray<IPAddress> GetFallbackAddresses(string host)
+    {
+        if (Uri.CheckHostName(host) != UriHostNameType.Dns)
+        {
+            return [];
+        }
+
+        var entry = StartIfDue(host, MinInterval);
+        var isResolved = entry.Lookup.Wait(RefreshTimeout) && entry.Latest.Error == SocketError.Success;
+        return isResolved ? [] : entry.Latest.Addresses;
+    }
+
     private static HostLookup? ParseLiteral(string host) =>
         IPAddress.TryParse(host, out var address) ? new([address], SocketError.Success, Problem: null) : null;
 

@@ -81,6 +81,33 @@ public class NameServerFailureTests : ClusterTestBase
         await AssertNoSplitBrainAsync();
     }
 
+    [Fact]
+    public async Task StreamsFromTheNewLeader_WhenItsNameNoLongerResolves()
+    {
+        Assert.SkipUnless(ServiceUser.IsRoot, "This user cannot create a mount namespace.");
+        await PrepareAsync(new ClusterOptions { Nodes = 2 });
+
+        // Nothing listens at this address, so a name that is not in the file fails at once.
+        WriteFile("resolv.conf", "nameserver 127.54.0.1");
+        WriteFile("nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns");
+        WriteFile("hosts", "127.0.0.1 dcs.test a.test b.test localhost");
+        foreach (var node in Cluster.Nodes)
+        {
+            node.WriteConfiguration(UseHostNames(node.Configuration));
+            node.Start(wrapper: Wrapper);
+        }
+
+        await Cluster.WaitForReplicasAsync(1, LongTimeout);
+        WriteFile("hosts", "127.0.0.1 localhost");
+        var leader = await Cluster.WaitForLeaderAsync(LongTimeout);
+        var candidate = Cluster.Nodes.Single(node => node != leader);
+        await leader.WaitForLogAsync(LongTimeout, LogId.DnsProblem, $"{candidate.Name}.test failed");
+
+        await Cluster.SwitchOverAsync(LongTimeout);
+
+        await Cluster.WaitForReplicasAsync(1, LongTimeout);
+    }
+
     /// <summary>Connects the agent to the DCS server, because a Consul client agent would survive it.</summary>
     private AgentConfiguration UseHostNames(AgentConfiguration node) =>
         node with

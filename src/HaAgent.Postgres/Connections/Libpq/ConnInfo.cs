@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using HaAgent.Model.Formats;
 using HaAgent.Platform.FileSystem;
+using HaAgent.Platform.Network;
 using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Postgres.Configuration.Versions;
 
@@ -18,6 +19,7 @@ internal static partial class ConnInfo
         "passfile",
         "password",
         "host",
+        "hostaddr",
         "port",
         "sslmode",
         "sslcompression",
@@ -58,7 +60,7 @@ internal static partial class ConnInfo
         options.TryAdd("channel_binding", "prefer");
         options.TryAdd("sslnegotiation", "postgres");
 
-        options["host"] = target.Host;
+        SetHost(options, target.Host);
         options["port"] = target.Port.ToString(CultureInfo.InvariantCulture);
         options["dbname"] = target.Database ?? database;
         if (user.Username is { } name)
@@ -146,6 +148,18 @@ internal static partial class ConnInfo
 
     public static string Render(IReadOnlyDictionary<string, string> options) =>
         string.Join(' ', KeywordOrder.Where(options.ContainsKey).Select(key => $"{key}={Quote(options[key])}"));
+
+    /// <summary>Sets the host, and adds its last known addresses while DNS fails.</summary>
+    /// <remarks>The name comes first, because <c>primary_conninfo</c> keeps its value after DNS is repaired.</remarks>
+    private static void SetHost(Dictionary<string, string> options, string host)
+    {
+        var fallbacks = HostResolver.Shared.GetFallbackAddresses(host);
+        options["host"] = string.Join(',', Enumerable.Repeat(host, 1 + fallbacks.Length));
+        if (!fallbacks.IsEmpty)
+        {
+            options["hostaddr"] = "," + string.Join(',', fallbacks);
+        }
+    }
 
     /// <summary>
     /// Escapes quotes, backslashes and white space. An empty value must be quoted, or libpq would use the next keyword

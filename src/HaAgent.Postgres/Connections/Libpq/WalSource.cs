@@ -67,6 +67,7 @@ internal sealed record WalSource(ImmutableArray<UpstreamAddress> Hosts, StandbyC
         var options = ConnInfo.Build(Hosts[0], user, database, version);
         if (Hosts.Length > 1)
         {
+            options.Remove("hostaddr");
             options["host"] = string.Join(',', Hosts.Select(host => host.Host));
             options["port"] = string.Join(',', Hosts.Select(host => host.Port));
             if (Remote?.Slot is not null)
