@@ -67,6 +67,7 @@ public class MajorUpgradeTests : OperationsTestBase
                 "lacks the library $libdir/adminpack"
             ),
             ("ALTER SYSTEM SET session_preload_libraries = adminpack", "ALTER SYSTEM RESET ALL", "library adminpack"),
+            ("ALTER SYSTEM SET archive_library = adminpack", "ALTER SYSTEM RESET ALL", "archive library adminpack"),
             ("CREATE TABLE t (handler regproc)", "DROP TABLE t", "public.t.handler"),
             (
                 "CREATE VIEW v AS SELECT checkpoints_timed FROM pg_stat_bgwriter",

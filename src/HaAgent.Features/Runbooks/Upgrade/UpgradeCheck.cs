@@ -27,6 +27,9 @@ internal sealed class UpgradeCheck(ServerStorage context, NewPrograms programs, 
         SELECT DISTINCT format('the library %s', probin), format('LOAD %L', probin)
           FROM pg_proc WHERE probin <> '' AND oid >= 16384
         UNION ALL
+        SELECT format('the archive library %s', setting), format('LOAD %L', setting)
+          FROM pg_file_settings WHERE lower(name) = 'archive_library' AND applied AND setting <> ''
+        UNION ALL
         SELECT format('the locale %s', datcollate),
                format('DO $$BEGIN PERFORM set_config(''lc_time'', %L, true); END$$', datcollate)
           FROM pg_database
@@ -381,14 +384,16 @@ internal sealed class UpgradeCheck(ServerStorage context, NewPrograms programs, 
         {
             await programs.RunAsync("pg_upgrade", _server.Data, arguments, cancellationToken);
         }
-        catch (StepFailedException e)
-            when (e.Outcome.Detail?.Contains($".s.PGSQL.{context.Options.Port}\" failed", StringComparison.Ordinal)
-                == true
-            )
+        catch (StepFailedException e) when (IsConnectionFailure(e.Outcome.Detail ?? ""))
         {
             _warnings.Add(
                 $"pg_upgrade --check cannot log in as {user} on the Unix socket, so it runs only after the shutdown"
             );
         }
     }
+
+    /// <remarks>pg_upgrade takes a relative socket directory, such as ".", for a host name.</remarks>
+    private bool IsConnectionFailure(string output) =>
+        output.Contains($".s.PGSQL.{context.Options.Port}\" failed", StringComparison.Ordinal)
+        || output.Contains("could not translate host name", StringComparison.Ordinal);
 }
