@@ -113,6 +113,25 @@ public class UpgradeResultTests : OperationsTestBase
     }
 
     [Fact]
+    public async Task AnalyzesTheOtherTables_WhenOneFails()
+    {
+        var node = await StartAsync(DefaultCluster with { Nodes = 1 }, Options);
+        await node.QueryAsync(
+            """
+            CREATE FUNCTION twice(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT 2 * $1';
+            CREATE FUNCTION unqualified(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN twice($1); END';
+            CREATE TABLE broken AS SELECT 1 AS id;
+            CREATE INDEX ON broken (unqualified(id));
+            CREATE TABLE intact AS SELECT 1 AS id
+            """
+        );
+
+        await RunAsync(Upgrade, expected: "broken in postgres (tables affected: 1)");
+
+        Assert.Equal("1", await node.QueryAsync("SELECT count(*) FROM pg_stats WHERE tablename = 'intact'"));
+    }
+
+    [Fact]
     public async Task KeepsALogicalSlotAndAnIcuDatabase()
     {
         var node = await StartVersion17Async();

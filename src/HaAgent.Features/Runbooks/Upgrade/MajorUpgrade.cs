@@ -236,17 +236,12 @@ internal sealed class MajorUpgrade(
 
     public async Task<StepOutcome> FinishAsync(CancellationToken cancellationToken)
     {
-        string[] firstStage =
-        [
-            "SET default_statistics_target = 1",
-            "SET vacuum_cost_delay = 0",
-            "ANALYZE (SKIP_LOCKED)",
-        ];
+        string[] firstStage = ["SET default_statistics_target = 1", "SET vacuum_cost_delay = 0"];
         await Task.WhenAll(
             tool.UsesPgBackRest ? tool.UpgradeStanzaAsync(cancellationToken) : Task.CompletedTask,
             programs.Version.Has(PostgresCapability.UpgradedStatistics)
                 ? Task.CompletedTask
-                : QueryDatabasesAsync(context, firstStage, cancellationToken)
+                : CollectStatisticsAsync(firstStage, cancellationToken)
         );
         return new();
     }
@@ -255,13 +250,68 @@ internal sealed class MajorUpgrade(
     {
         const string Outdated =
             "SELECT format('%s in %s', name, current_database()) FROM pg_available_extensions WHERE installed_version <> default_version";
-        var extensions = await QueryDatabasesAsync(context, ["ANALYZE (SKIP_LOCKED)", Outdated], cancellationToken);
+        var failed = await CollectStatisticsAsync(settings: [], cancellationToken);
+        var extensions = await QueryDatabasesAsync(context, [Outdated], cancellationToken);
         return new()
         {
-            Warning =
+            Warning = StepOutcome.Join(
+                failed is [var first, ..]
+                    ? $"ANALYZE fails for {first} (tables affected: {failed.Count}); the PostgreSQL log has the errors"
+                    : null,
                 extensions.Count > 0
                     ? $"run ALTER EXTENSION ... UPDATE for {string.Join(", ", extensions.Select(row => row[0]))}"
-                    : null,
+                    : null
+            ),
         };
+    }
+
+    /// <summary>Analyzes all databases, and returns the tables for which that fails.</summary>
+    /// <remarks>
+    /// One table must not leave the others without statistics. For example, the function of an index may rely on
+    /// <c>search_path</c>, which ANALYZE restricts since version 17.
+    /// </remarks>
+    private async Task<List<string>> CollectStatisticsAsync(string[] settings, CancellationToken cancellationToken)
+    {
+        const string Tables =
+            "SELECT oid::regclass::text FROM pg_class WHERE relkind IN ('r', 'm', 'p') AND relpersistence <> 't'";
+        var failed = new List<string>();
+        foreach (var database in await ListDatabasesAsync(context, cancellationToken))
+        {
+            await using var session = await context.ConnectForLongWorkAsync(database, cancellationToken);
+            foreach (var setting in settings)
+            {
+                await session.ExecuteAsync(setting);
+            }
+
+            if (await TryAnalyzeAsync(session, table: ""))
+            {
+                continue;
+            }
+
+            foreach (var row in await session.QueryAsync(Tables))
+            {
+                if (!await TryAnalyzeAsync(session, $"{row[0]}"))
+                {
+                    failed.Add($"{row[0]} in {database}");
+                }
+            }
+        }
+
+        return failed;
+    }
+
+    /// <param name="table">A quoted name; empty for the whole database.</param>
+    private static async Task<bool> TryAnalyzeAsync(SqlSession session, string table)
+    {
+        try
+        {
+            await session.ExecuteAsync($"ANALYZE (SKIP_LOCKED) {table}");
+            return true;
+        }
+        catch (PostgresException e)
+            when (e is { InvariantSeverity: "ERROR", SqlState: not PostgresErrorCodes.QueryCanceled })
+        {
+            return false;
+        }
     }
 }
