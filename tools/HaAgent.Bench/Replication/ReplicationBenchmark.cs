@@ -15,7 +15,7 @@ internal sealed class ReplicationBenchmark(int rounds, CancellationToken cancell
     public const int DefaultRounds = 6;
 
     private const int Clients = 8;
-    private const int Seconds = 3;
+    private const int Seconds = 5;
 
     private static readonly string[] Modes = ["off", "on", "quorum"];
 
