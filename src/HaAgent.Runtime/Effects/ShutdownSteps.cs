@@ -290,7 +290,7 @@ internal sealed class ShutdownSteps(
         }
 
         // The shutdown checkpoint is on disk. Clients are waiting, so give the archiver and the WAL senders only a
-        // short time: they can resume after the restart.
+        // short time: they can resume after the restart. An archiver that could leave a truncated file gets longer.
         return await WaitBrieflyForExitAsync(StallTimeout, CancellationToken.None)
             ? new JobResult.Done()
             : await StopImmediatelyAsync(CancellationToken.None);
@@ -387,7 +387,7 @@ internal sealed class ShutdownSteps(
         return true;
     }
 
-    /// <summary>Waits a short time for the exit, and longer only for an archiver that must not be killed.</summary>
+    /// <summary>Waits a short time for the exit, and longer if a kill might truncate an archived segment.</summary>
     private async Task<bool> WaitBrieflyForExitAsync(TimeSpan stallTimeout, CancellationToken cancellationToken)
     {
         if (await postgres.WaitForExitAsync(Now + RestartExitTimeout, cancellationToken))

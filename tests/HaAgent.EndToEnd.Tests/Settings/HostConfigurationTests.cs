@@ -5,7 +5,7 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.Settings;
 
-/// <summary>Tests files of the host that PostgreSQL and libpq accept.</summary>
+/// <summary>Tests a bind-mounted <c>pg_hba.conf</c>, and the password file on a Unix socket.</summary>
 public class HostConfigurationTests : ClusterTestBase
 {
     [Fact]

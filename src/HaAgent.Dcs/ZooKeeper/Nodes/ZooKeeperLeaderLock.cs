@@ -100,7 +100,7 @@ internal sealed class ZooKeeperLeaderLock(
         Instant sentAt
     )
     {
-        // This read needs no disk, unlike the refresh for which the watch may be waiting.
+        // Find out whether the earlier attempt was applied. Unlike a refresh, this read is not a transaction.
         if (_firstAttempt is not null)
         {
             await nodes.FollowAsync(channel);
