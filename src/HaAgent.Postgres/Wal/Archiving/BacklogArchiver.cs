@@ -284,10 +284,10 @@ internal sealed class BacklogArchiver : IAsyncDisposable
             return $"archive_command failed for {name} ({result.ErrorSummary})";
         }
 
-        if (result.Succeeded && await _commands.IsTruncatedAsync(name, path, MinTimeout, cancellationToken))
+        if (result.Succeeded && await _commands.MayBeTruncatedAsync(name, path, MinTimeout, cancellationToken))
         {
             _backlog.Unstage(name);
-            return $"the archive has only a part of {name}, which archive_command does not replace; delete it there";
+            return $"restore_command delivers only a part of {name}; check that command, and remove the archived file only if it is incomplete";
         }
 
         _backlog.Remove(name);

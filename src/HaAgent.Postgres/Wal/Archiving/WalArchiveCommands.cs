@@ -48,8 +48,11 @@ internal sealed partial class WalArchiveCommands(ServerClient context)
 
     /// <summary>Returns whether <c>restore_command</c> delivers a shorter segment than the local one.</summary>
     /// <param name="path">The local file, relative to the data directory.</param>
-    /// <remarks>A command that skips existing files succeeds although an interrupted call has left a part.</remarks>
-    public async Task<bool> IsTruncatedAsync(
+    /// <remarks>
+    /// A command that skips existing files succeeds although an interrupted call has left a part. An interrupted
+    /// download gives the same result, so this is a reason to keep the local file and no proof of damage.
+    /// </remarks>
+    public async Task<bool> MayBeTruncatedAsync(
         string file,
         string path,
         TimeSpan timeout,
