@@ -96,7 +96,7 @@ public sealed partial class HostResolver
             ? address.ToString()
             : host;
 
-    /// <summary>Returns the last good addresses if a lookup does not succeed now. Blocks for up to 100 ms.</summary>
+    /// <summary>Returns the last good addresses if a lookup does not succeed now. Blocks for up to 2 s.</summary>
     /// <returns>Empty if DNS works, if the name is gone, or if <paramref name="host"/> is not a host name.</returns>
     public ImmutableArray<IPAddress> GetFallbackAddresses(string host)
     {
@@ -106,7 +106,11 @@ public sealed partial class HostResolver
         }
 
         var entry = StartIfDue(host, MinInterval);
-        var isResolved = entry.Lookup.Wait(RefreshTimeout) && entry.Latest.Error == SocketError.Success;
+
+        // A distant name server is not a fault, and a needless change of primary_conninfo restarts the WAL receiver.
+        var remaining = SlowDuration - Stopwatch.GetElapsedTime(entry.StartedAt);
+        var timeout = entry.Latest.Problem is null && remaining > RefreshTimeout ? remaining : RefreshTimeout;
+        var isResolved = entry.Lookup.Wait(timeout) && entry.Latest.Error == SocketError.Success;
         return isResolved ? [] : entry.Latest.Addresses;
     }
 
