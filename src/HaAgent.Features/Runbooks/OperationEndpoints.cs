@@ -64,8 +64,16 @@ internal sealed class OperationEndpoints(
             Authorize(request);
         }
 
-        service.Approve(ReadBody(request, OperationJson.Default.ClusterOperation));
-        return Task.FromResult(HttpReply.Text(200, "Approved"));
+        var operation = ReadBody(request, OperationJson.Default.ClusterOperation);
+        try
+        {
+            service.Approve(operation);
+            return Task.FromResult(HttpReply.Text(200, "Approved"));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return Task.FromResult(HttpReply.Text(500, $"The approval cannot be saved; check the disk ({e.Message})"));
+        }
     }
 
     private Task<HttpReply> ReadOutputAsync(HttpRequest request)
