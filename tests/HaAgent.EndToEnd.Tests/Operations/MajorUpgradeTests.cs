@@ -85,6 +85,9 @@ public class MajorUpgradeTests : OperationsTestBase
             await leader.QueryAsync(cure);
         }
 
+        await leader.QueryAsync("SELECT pg_replication_origin_create('pgl_shop')::text");
+        await RunAsync(Upgrade + " --allow-slot-loss --dry-run", exitCode: 0, "pgl_shop");
+
         Assert.Equal(pid, leader.FindPostmasterPid());
         Assert.Empty(FindFiles("*haagent-work"));
     }

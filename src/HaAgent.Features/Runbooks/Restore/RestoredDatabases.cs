@@ -96,10 +96,10 @@ internal sealed class RestoredDatabases(PrivateServer server, SqlSession session
     /// <summary>Returns a warning about the subscribers that are not built in, such as pglogical, or null.</summary>
     public async Task<string?> DescribeOtherOriginsAsync()
     {
-        var rows = await session.QueryAsync("SELECT roname FROM pg_replication_origin WHERE roname !~ '^pg_[0-9]'");
-        return rows.Count == 0
+        var origins = await ReplicationOrigins.ListExternalAsync(session);
+        return origins.Count == 0
             ? null
-            : $"the subscribers with these replication origins are not disabled, will skip the changes since the target, and must be initialized again: {string.Join(", ", rows.Select(row => row[0]))}";
+            : $"the subscribers with these replication origins are not disabled, will skip the changes since the target, and must be initialized again: {string.Join(", ", origins)}";
     }
 
     /// <summary>Returns a warning that names the roles whose password the restore reverts, or null.</summary>

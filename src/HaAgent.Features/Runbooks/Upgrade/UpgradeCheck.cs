@@ -362,6 +362,13 @@ internal sealed class UpgradeCheck(ServerStorage context, NewPrograms programs, 
                 "the subscriptions will be disabled and lose their position; afterward, empty their tables and create them again"
             );
         }
+
+        if (await ReplicationOrigins.ListExternalAsync(session) is [_, ..] origins)
+        {
+            _warnings.Add(
+                $"pg_upgrade drops these replication origins, so their subscribers lose their position: {string.Join(", ", origins)}"
+            );
+        }
     }
 
     private async Task RunPgUpgradeCheckAsync(string user, CancellationToken cancellationToken)
