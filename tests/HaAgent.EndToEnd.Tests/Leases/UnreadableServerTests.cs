@@ -68,9 +68,7 @@ public class UnreadableServerTests : ClusterTestBase
 
     private async Task<TestNode> StartPausedAsync()
     {
-        var canUnshare =
-            ServiceUser.IsRoot && (await CommandRunner.RunAsync("unshare", ["-m", "true"], ShortTimeout)).ExitCode == 0;
-        Assert.SkipUnless(canUnshare, "This user cannot create namespaces.");
+        await RequireMountNamespacesAsync();
         var leader = await StartAsync(new ClusterOptions { Nodes = 2 });
         (await Cluster.Ctl.RunAsync(["pause", "--wait"])).EnsureSuccess();
         return leader;

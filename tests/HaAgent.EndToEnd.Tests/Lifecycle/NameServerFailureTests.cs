@@ -22,9 +22,7 @@ public class NameServerFailureTests : ClusterTestBase
     [Fact]
     public async Task StartsAndKeepsPrimary_WhenLookupsAreSlowAndThenFail()
     {
-        var canUnshare =
-            ServiceUser.IsRoot && (await CommandRunner.RunAsync("unshare", ["-m", "true"], ShortTimeout)).ExitCode == 0;
-        Assert.SkipUnless(canUnshare, "This user cannot create a mount namespace.");
+        await RequireMountNamespacesAsync();
         var address = new IPAddress([127, 53, (byte)(Environment.ProcessId >> 8), (byte)Environment.ProcessId]);
         using var deadServer = new UdpClient(new IPEndPoint(address, 53));
         var first = await StartAsync(
@@ -84,7 +82,7 @@ public class NameServerFailureTests : ClusterTestBase
     [Fact]
     public async Task StreamsFromTheNewLeader_WhenItsNameNoLongerResolves()
     {
-        Assert.SkipUnless(ServiceUser.IsRoot, "This user cannot create a mount namespace.");
+        await RequireMountNamespacesAsync();
         await PrepareAsync(new ClusterOptions { Nodes = 2 });
 
         // Nothing listens at this address, so a name that is not in the file fails at once.

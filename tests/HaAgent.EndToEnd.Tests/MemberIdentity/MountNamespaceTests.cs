@@ -16,9 +16,7 @@ public class MountNamespaceTests : ClusterTestBase
     [Fact]
     public async Task KeepsPrimaryAndGuard_WhenAnotherMemberHasTheSameDataDirPath()
     {
-        var canUnshare =
-            ServiceUser.IsRoot && (await CommandRunner.RunAsync("unshare", ["-m", "true"], ShortTimeout)).ExitCode == 0;
-        Assert.SkipUnless(canUnshare, "This user cannot create a mount namespace.");
+        await RequireMountNamespacesAsync();
         var leader = await StartAsync(new ClusterOptions { Nodes = 2 });
         var replica = Cluster.Nodes.Single(node => node != leader);
         var (postmaster, guard) = (leader.FindPostmasterPid(), GetGuardPid(leader));

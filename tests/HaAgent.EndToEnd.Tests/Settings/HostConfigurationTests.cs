@@ -11,7 +11,7 @@ public class HostConfigurationTests : ClusterTestBase
     [Fact]
     public async Task RewritesPgHba_WhenItIsAMountedFile()
     {
-        Assert.SkipUnless(ServiceUser.IsRoot, "This user cannot create a mount namespace.");
+        await RequireMountNamespacesAsync();
         var node = await StartAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
         var path = Path.Combine(node.DataDirectory, "pg_hba.conf");
         var rules = new JsonArray("local all all trust", "host all all all trust", "host all intruder all reject");

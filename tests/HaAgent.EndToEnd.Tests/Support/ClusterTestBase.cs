@@ -65,6 +65,14 @@ public abstract class ClusterTestBase : IAsyncLifetime
         return _clusters[^1];
     }
 
+    /// <summary>Skips the test if it cannot create a mount namespace, as in an unprivileged container.</summary>
+    protected static async Task RequireMountNamespacesAsync()
+    {
+        var canUnshare =
+            ServiceUser.IsRoot && (await CommandRunner.RunAsync("unshare", ["-m", "true"], ShortTimeout)).ExitCode == 0;
+        Assert.SkipUnless(canUnshare, "This user cannot create a mount namespace.");
+    }
+
     /// <summary>
     /// Stops the witness, a client that writes to every server, and asserts that two servers never accepted writes at
     /// the same time.
