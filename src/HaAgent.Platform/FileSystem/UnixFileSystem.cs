@@ -148,6 +148,14 @@ public static class UnixFileSystem
             : $"inode:{status.Inode}";
     }
 
+    /// <summary>Returns when a file was created, or null if the file system does not report that.</summary>
+    public static long? GetBirthUnixSeconds(string path) =>
+        Libc.statx(Libc.AT_FDCWD, path, 0, Libc.STATX_BTIME, out var status) == 0
+        && (status.Mask & Libc.STATX_BTIME) != 0
+        && status.BirthSeconds != 0
+            ? status.BirthSeconds
+            : null;
+
     /// <summary>The effective user ID of this process.</summary>
     public static uint CurrentUserId => Libc.geteuid();
 

@@ -49,6 +49,36 @@ internal sealed class DataDirectoryReader(
         }
     }
 
+    /// <summary>Returns whether the directory is a base backup whose recovery has not begun.</summary>
+    /// <exception cref="IOException">The label or the control file cannot be read.</exception>
+    public static bool IsBaseBackup(string path)
+    {
+        try
+        {
+            return UnixFileSystem.Exists(Path.Combine(path, BackupLabel)) && !IsSourceOfExclusiveBackup(path);
+        }
+        catch (FileNotFoundException)
+        {
+            return false; // The server has just removed or renamed the label.
+        }
+    }
+
+    /// <summary>
+    /// Before version 15, <c>pg_start_backup</c> puts the label into the primary's own directory, where a crash leaves
+    /// it. Unlike a copy, that directory has a control file that a server has written since its creation.
+    /// </summary>
+    private static bool IsSourceOfExclusiveBackup(string path)
+    {
+        var label = File.ReadAllLines(Path.Combine(path, BackupLabel));
+        if (!label.Contains("BACKUP METHOD: pg_start_backup") || Directory.EnumerateFiles(path, "*.signal").Any())
+        {
+            return false;
+        }
+
+        var createdAt = UnixFileSystem.GetBirthUnixSeconds(Path.Combine(path, PgControlFile.RelativePath));
+        return PgControlFile.Read(path).UpdatedAtUnixSeconds > createdAt;
+    }
+
     private DataDirectory ReadInitialized(string path)
     {
         try
@@ -59,7 +89,7 @@ internal sealed class DataDirectoryReader(
                 control.State,
                 control.Checkpoint,
                 HasStandbySignal: UnixFileSystem.Exists(Path.Combine(path, StandbySignal)),
-                HasBackupLabel: UnixFileSystem.Exists(Path.Combine(path, BackupLabel)),
+                HasBackupLabel: IsBaseBackup(path),
                 IsUnfinished: creationMarker.Exists,
                 UnixFileSystem.GetIdentity(path)
             )

@@ -24,6 +24,9 @@ internal sealed record PgControlFile(string SystemIdentifier, ControlState State
     /// <summary>The redo pointer of the latest checkpoint, where crash recovery begins.</summary>
     public Lsn Redo { get; private init; }
 
+    /// <summary>When a server last wrote the file, from the field at offset 24. A copy keeps this value.</summary>
+    public long UpdatedAtUnixSeconds { get; private init; }
+
     /// <summary>
     /// The checkpoint location that pgBackRest writes at a restore, so that PostgreSQL cannot start without
     /// <c>backup_label</c>. It is reported as <see cref="Redo"/>, which is at or before the real location.
@@ -94,6 +97,7 @@ internal sealed record PgControlFile(string SystemIdentifier, ControlState State
         )
         {
             Redo = redo,
+            UpdatedAtUnixSeconds = BinaryPrimitives.ReadInt64LittleEndian(bytes[24..]),
         };
     }
 

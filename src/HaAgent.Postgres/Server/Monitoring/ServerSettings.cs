@@ -82,7 +82,7 @@ internal abstract class ServerSettings
         HistoryFilter.FindFilteredCommand(settings) ?? settings.FindEffective("restore_command")?.Value;
 
     /// <summary>Returns whether the data directory is a backup whose recovery has not begun.</summary>
-    public bool HasBackupLabel() => File.Exists(Path.Combine(DataDirectory, DataDirectoryReader.BackupLabel));
+    public bool HasBackupLabel() => DataDirectoryReader.IsBaseBackup(DataDirectory);
 
     /// <summary>Logs a warning, unless the same text has been logged since the configuration last changed.</summary>
     public void Warn(string text)

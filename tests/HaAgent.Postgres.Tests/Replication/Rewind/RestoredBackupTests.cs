@@ -1,10 +1,29 @@
 using HaAgent.Model.Server;
+using HaAgent.Postgres.Server.Control;
 using HaAgent.Shared.Servers;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests.Replication.Rewind;
 
 public class RestoredBackupTests
 {
+    [Fact]
+    public async Task TellsTheSourceOfAnExclusiveBackupFromItsCopy()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await a.QueryAsync("SELECT pg_sleep(1)::text"); // The control file records whole seconds.
+        await a.StopAsync();
+        var (source, copy) = (a.Options.DataDirectory, a.Options.DataDirectory + "-copy");
+        var label = Path.Join(source, DataDirectoryReader.BackupLabel);
+        await File.WriteAllTextAsync(label, "BACKUP METHOD: pg_start_backup\n", TestServer.Cancellation);
+        (await CommandRunner.RunAsync("cp", ["-a", source, copy], TestServer.WaitTimeout)).EnsureSuccess();
+
+        Assert.False(DataDirectoryReader.IsBaseBackup(source));
+        Assert.True(DataDirectoryReader.IsBaseBackup(copy));
+        await File.WriteAllTextAsync(label, "BACKUP METHOD: streamed\n", TestServer.Cancellation);
+        Assert.True(DataDirectoryReader.IsBaseBackup(source));
+    }
+
     [Fact]
     public async Task ReportsDivergenceAndChangesNothing_WhenBackupWithoutWalFollowsTheSwitchPoint()
     {
