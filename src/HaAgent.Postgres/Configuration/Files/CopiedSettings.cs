@@ -24,7 +24,7 @@ internal static class CopiedSettings
         "ssl_crl_file",
     ];
 
-    private const string CommentPrefix = "# (host-specific setting of the source member) ";
+    private const string HostSpecific = "host-specific setting of the source member";
 
     /// <summary>Addresses and file locations that are never taken over from another member.</summary>
     private static readonly string[] HostSpecificParameters =
@@ -108,14 +108,14 @@ internal static class CopiedSettings
 
     /// <summary>Comments out the line of each setting in its file.</summary>
     /// <exception cref="IOException">A file cannot be written.</exception>
-    public static void CommentOut(IEnumerable<ConfSetting> settings, string dataDirectory)
+    public static void CommentOut(IEnumerable<ConfSetting> settings, string dataDirectory, string reason = HostSpecific)
     {
         foreach (var file in settings.GroupBy(setting => setting.File))
         {
             var lines = LosslessText.ReadFile(file.Key).Split('\n');
             foreach (var setting in file)
             {
-                lines[setting.Line - 1] = CommentPrefix + lines[setting.Line - 1].TrimStart();
+                lines[setting.Line - 1] = $"# ({reason}) {lines[setting.Line - 1].TrimStart()}";
             }
 
             AtomicFile.WriteConfiguration(file.Key, string.Join('\n', lines), dataDirectory);

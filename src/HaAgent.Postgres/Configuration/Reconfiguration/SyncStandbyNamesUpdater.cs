@@ -34,7 +34,10 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
                 }
 
                 overrideError = HandleAlterSystemOverride(names);
-                return overrideError is null ? await ReloadAsync(names, hasChanged, cancellationToken) : null;
+                var error = overrideError is null ? await ReloadAsync(names, hasChanged, cancellationToken) : null;
+                return error is not null && await CommentOutUnknownParametersAsync(cancellationToken)
+                    ? await ReloadAsync(names, hasFileChanged: true, cancellationToken)
+                    : error;
             }
         );
         return overrideError is null ? result : StepResult.Failed(overrideError.Text, result.Duration);
@@ -66,6 +69,39 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
             + $"ALTER SYSTEM RESET {SyncStandbyNamesSetting.Parameter}";
         context.Warn(problem);
         return problem;
+    }
+
+    /// <summary>
+    /// One misspelled parameter makes PostgreSQL reject every reload, so commits would wait for a lost standby forever.
+    /// Such a line has never had an effect. A line with a syntax error may have had one, and is left alone.
+    /// </summary>
+    /// <returns>Whether a file was changed.</returns>
+    private async Task<bool> CommentOutUnknownParametersAsync(CancellationToken cancellationToken)
+    {
+        if (context.Readings.Latest.Sql is not SqlReading.Answered)
+        {
+            return false;
+        }
+
+        var rows = await context.Sessions.RunAsync(
+            session => session.QueryAsync(PostgresQueries.UnknownFileSettings),
+            ApplyTimeout,
+            cancellationToken
+        );
+        var unknown = context
+            .ReadConfFiles()
+            .Where(setting => setting.File != context.Configuration.ConfPath)
+            .Where(setting => rows.Exists(row => Equals(row[0], setting.Name)))
+            .ToList();
+        CopiedSettings.CommentOut(unknown, context.DataDirectory, "unknown parameter");
+        foreach (var setting in unknown)
+        {
+            context.Warn(
+                $"{setting.Location} was commented out, because the unknown parameter {setting.Name} blocked a change of the synchronous standbys. Correct its name"
+            );
+        }
+
+        return unknown.Count > 0;
     }
 
     private async Task<ErrorMessage?> ReloadAsync(

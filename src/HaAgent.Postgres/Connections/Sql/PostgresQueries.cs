@@ -393,6 +393,12 @@ internal static class PostgresQueries
 
     public const string IsInRecovery = "SELECT pg_is_in_recovery()";
 
+    /// <summary>The names in the configuration files that PostgreSQL does not know.</summary>
+    public const string UnknownFileSettings =
+        "SELECT lower(name) FROM pg_file_settings WHERE error = 'unrecognized configuration parameter'";
+
+    public const string HasDataChecksums = "SELECT current_setting('data_checksums') <> 'off'";
+
     public const string Tablespaces =
         "SELECT oid::text, pg_tablespace_location(oid) FROM pg_tablespace WHERE spcname NOT IN ('pg_default', 'pg_global') ORDER BY oid";
 
@@ -420,7 +426,7 @@ internal static class PostgresQueries
           UNION ALL
           SELECT path || '/' || name, (pg_stat_file(path || '/' || name, true)).isdir
           FROM files, pg_ls_dir(path, true, false) AS name
-          WHERE isdir AND path !~ '^(base|global)$' AND (path !~ '^pg_[^/]*$' OR name LIKE '.s.PGSQL.%'))
+          WHERE isdir AND path !~ '^(base|global)$|/pgsql_tmp' AND (path !~ '^pg_[^/]*$' OR name LIKE '.s.PGSQL.%'))
         SELECT path FROM files
         WHERE NOT isdir AND path NOT IN ('postmaster.pid', 'postmaster.opts')
             AND CASE WHEN path ~ '(^|/)[.]s[.]PGSQL[.]' THEN true

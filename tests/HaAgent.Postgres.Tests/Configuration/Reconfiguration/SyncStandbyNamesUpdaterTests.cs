@@ -131,6 +131,19 @@ public class SyncStandbyNamesUpdaterTests
     }
 
     [Fact]
+    public async Task CommentsOutAnUnknownParameter_ThatBlocksTheReload()
+    {
+        await using var a = await TestServer.StartPrimaryAsync(dynamicConfig: WithSynchronousMode("on"));
+        var file = Path.Join(a.Options.DataDirectory, "postgresql.base.conf");
+        await File.AppendAllTextAsync(file, "Wrok_mem = 8MB\nwork_mem = 7MB\n", TestServer.Cancellation);
+
+        await SetAsync(a, "b");
+
+        Assert.Equal(["# (unknown parameter) Wrok_mem = 8MB", "work_mem = 7MB"], File.ReadLines(file).TakeLast(2));
+        Assert.Equal("b", await a.QueryAsync(ShowNames));
+    }
+
+    [Fact]
     public async Task KeepsValueAcrossAgentRestart()
     {
         await using var a = await TestServer.StartPrimaryAsync(dynamicConfig: WithSynchronousMode("quorum"));
