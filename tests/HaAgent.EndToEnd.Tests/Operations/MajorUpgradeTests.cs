@@ -93,6 +93,21 @@ public class MajorUpgradeTests : OperationsTestBase
     }
 
     [Fact]
+    public async Task Refuses_WhenAReplicaLacksTheChecksumsOfTheLeader()
+    {
+        var leader = await StartAsync(DefaultCluster with { Nodes = 2 }, Options);
+        var replica = Cluster.Nodes.Single(node => node != leader);
+        await replica.StopAsync(LongTimeout);
+        var tool = Path.Combine(replica.Configuration.BinDirectory, "pg_checksums");
+        (await CommandRunner.RunAsync(tool, ["--disable", replica.DataDirectory], LongTimeout)).EnsureSuccess();
+        replica.Start();
+        await Cluster.WaitUntilStreamingAsync(replica, LongTimeout);
+        await WaitForSyncStandbysAsync(1);
+
+        await RunAsync(Upgrade, exitCode: 1, "data_checksums differs");
+    }
+
+    [Fact]
     public async Task RollsBack_WhenTheNewPrimaryDoesNotStart()
     {
         var leader = await StartAsync(DefaultCluster with { Nodes = 2 }, Options);

@@ -206,6 +206,16 @@ internal sealed class MajorUpgrade(
         file.Flush(flushToDisk: true);
     }
 
+    /// <summary>Logs in as the rewind user.</summary>
+    public static Task<SqlSession> ConnectToLeaderAsync(
+        ServerStorage context,
+        string? connUrl,
+        CancellationToken cancellationToken
+    ) =>
+        UpstreamAddress.TryParse(connUrl ?? "", out var address)
+            ? context.ConnectAsync(address, NewPrograms.QueryTimeout, cancellationToken, statementTimeoutMs: 0)
+            : throw new IOException("the leader has an invalid conn_url");
+
     /// <summary>Copies a file from another member's data directory.</summary>
     public static async Task DownloadAsync(
         ServerStorage context,
@@ -215,15 +225,7 @@ internal sealed class MajorUpgrade(
         CancellationToken cancellationToken
     )
     {
-        var address = UpstreamAddress.TryParse(connUrl ?? "", out var parsed)
-            ? parsed
-            : throw new IOException("the leader has an invalid conn_url");
-        await using var session = await context.ConnectAsync(
-            address,
-            NewPrograms.QueryTimeout,
-            cancellationToken,
-            statementTimeoutMs: 0
-        );
+        await using var session = await ConnectToLeaderAsync(context, connUrl, cancellationToken);
         while (
             await session.QueryAsync(PostgresQueries.ReadFileChunk, file, $"{target.Position}", $"{ChunkBytes}")
                 is [[byte[] { Length: > 0 } chunk]]

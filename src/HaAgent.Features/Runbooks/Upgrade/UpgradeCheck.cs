@@ -120,6 +120,7 @@ internal sealed class UpgradeCheck(ServerStorage context, NewPrograms programs, 
             {
                 await CheckSlotsOfReplicaAsync(cluster, allowSlotLoss, cancellationToken);
                 await CheckDownloadAsync(cluster, cancellationToken);
+                await CompareChecksumSettingAsync(cluster, cancellationToken);
             }
         }
         finally
@@ -297,6 +298,19 @@ internal sealed class UpgradeCheck(ServerStorage context, NewPrograms programs, 
                 SqlErrors.Describe(e)
             );
         }
+    }
+
+    /// <summary>A replica keeps its own pages, but gets the control file of the leader.</summary>
+    private async Task CompareChecksumSettingAsync(ClusterState cluster, CancellationToken cancellationToken)
+    {
+        const string Query = PostgresQueries.HasDataChecksums;
+        var connUrl = cluster.LeaderMember?.ConnUrl;
+        await using var leader = await MajorUpgrade.ConnectToLeaderAsync(context, connUrl, cancellationToken);
+        await using var local = await context.ConnectAsync(NewPrograms.QueryTimeout, cancellationToken);
+        StepFailedException.Require(
+            Equals((await leader.QueryAsync(Query))[0][0], (await local.QueryAsync(Query))[0][0]),
+            "data_checksums differs from that of the leader; run pg_checksums on this member, or reinitialize it"
+        );
     }
 
     /// <summary>A replica loses all of its slots, and gets new copies only of those that the leader has.</summary>

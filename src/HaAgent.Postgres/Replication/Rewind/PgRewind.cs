@@ -144,7 +144,10 @@ internal sealed class PgRewind(
         }
 
         PassFile.Write(context.Options.PassFile, address, context.Options.Rewind, context.Options.Replication);
-        var preparation = new RewindPreparation(context);
+        var preparation = new RewindPreparation(
+            context,
+            await context.ControlData.HasChecksumsAsync(cancellationToken)
+        );
         ProcessResult result;
         try
         {
@@ -278,10 +281,7 @@ internal sealed class PgRewind(
             return Report(RewindOutcome.Unavailable, "the local control file cannot be read");
         }
 
-        if (
-            File.Exists(Path.Combine(context.DataDirectory, DataDirectoryReader.BackupLabel))
-            && !WalEndReader.Read(context.DataDirectory, control.SystemIdentifier).Lsn.IsKnown
-        )
+        if (context.HasBackupLabel() && !WalEndReader.Read(context.DataDirectory, control.SystemIdentifier).Lsn.IsKnown)
         {
             return Report(
                 RewindOutcome.NotPossible,

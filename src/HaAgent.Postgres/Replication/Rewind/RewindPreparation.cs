@@ -15,7 +15,8 @@ namespace HaAgent.Postgres.Replication.Rewind;
 /// overwrites the local file of the same name. The tool also creates links to the leader's tablespace paths without
 /// checking what those paths contain on this host.
 /// </remarks>
-internal sealed class RewindPreparation(ServerClient context)
+/// <param name="hasChecksums">Whether the local pages have data checksums.</param>
+internal sealed class RewindPreparation(ServerClient context, bool hasChecksums)
 {
     /// <summary>
     /// The timeout is long, because the check opens every file that <c>pg_rewind</c> copies in full from the leader.
@@ -67,6 +68,15 @@ internal sealed class RewindPreparation(ServerClient context)
             if (isRemote && await EnsureCheckpointAsync(session) is { } problem)
             {
                 return new RewindResult(RewindOutcome.NotStarted, problem.Text);
+            }
+
+            // pg_rewind installs the leader's control file, after which the local pages would fail their verification.
+            if (!hasChecksums && await session.QueryAsync(PostgresQueries.HasDataChecksums) is [[true]])
+            {
+                return new RewindResult(
+                    RewindOutcome.NotPossible,
+                    "the leader has data checksums and this member does not, so a rewind would leave its tables unreadable"
+                );
             }
 
             var tablespaces = await session.QueryAsync(PostgresQueries.TablespacesToRewind);

@@ -19,6 +19,8 @@ internal sealed class PgControlData(
     string? binDirectory = null
 )
 {
+    private const string ChecksumVersionLabel = "Data page checksum version";
+
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
@@ -97,9 +99,16 @@ internal sealed class PgControlData(
             ),
             end,
             HasChecksumsOrWalLogHints: values.GetValueOrDefault("wal_log_hints setting") == "on"
-                || values.GetValueOrDefault("Data page checksum version", "0") != "0"
+                || values.GetValueOrDefault(ChecksumVersionLabel, "0") != "0"
         );
     }
+
+    /// <summary>Returns whether data checksums are on.</summary>
+    /// <exception cref="IOException">The control file cannot be read.</exception>
+    public async Task<bool> HasChecksumsAsync(CancellationToken cancellationToken) =>
+        (await ReadAsync(cancellationToken)).TryGetValue(ChecksumVersionLabel, out var version)
+            ? version != "0"
+            : throw new IOException("the local control file cannot be read");
 
     internal static Dictionary<string, string> Parse(string output)
     {
