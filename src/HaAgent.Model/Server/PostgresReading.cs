@@ -434,6 +434,12 @@ public sealed record SlotReading(
     /// </summary>
     public bool BlocksSynchronization { get; init; }
 
+    /// <summary>
+    /// Whether a subscriber uses the slot to copy one table. Such a slot is inactive during the copy, and the
+    /// subscriber drops it afterward. See "Replication Slot Management" in the PostgreSQL manual.
+    /// </summary>
+    public bool IsForTableCopy => Name.Split('_') is ["pg", _, "sync", _, _];
+
     /// <summary>The oldest transaction whose system catalog rows the slot needs; null if there is none.</summary>
     public uint? CatalogXmin { get; init; }
 

@@ -190,7 +190,8 @@ internal static class SlotPlanner
         SlotReading slot
     )
     {
-        if (slot.IsPhysical || slot.Active || view.IsPaused())
+        var isInUse = slot.Active || (slot.IsForTableCopy && !sql.InRecovery);
+        if (slot.IsPhysical || isInUse || view.IsPaused())
         {
             return false;
         }

@@ -126,6 +126,15 @@ public class PermanentSlotTests
     }
 
     [Fact]
+    public void KeepsTheSlotOfATableCopy_OnlyOnThePrimary()
+    {
+        var slot = Logical("pg_16389_sync_16384_7312345678901234567");
+
+        Assert.DoesNotContain(new SlotChange.Drop(slot.Name), GetChanges(WithPermanentSlots(Given.Primary()), slot));
+        Assert.Contains(new SlotChange.Drop(slot.Name), GetChanges(WithPermanentSlots(Given.Replica()), slot));
+    }
+
+    [Fact]
     public void DropsSlots_OnReplicaWithNofailoverTag()
     {
         var noFailover = WithPermanentSlots(Given.Replica()).WithTags(t => t with { NoFailover = true });
