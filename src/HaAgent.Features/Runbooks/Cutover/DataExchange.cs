@@ -31,6 +31,9 @@ internal sealed class DataExchange(ServerStorage context, long generation)
     /// <summary>pg_basebackup and pgBackRest skip the names that begin with <c>pgsql_tmp</c>.</summary>
     private const string InnerName = "pgsql_tmp.haagent-work";
 
+    /// <summary>pg_rewind skips such names only below the top level, so the directories within need one too.</summary>
+    private const string InnerGenerationPrefix = "pgsql_tmp.";
+
     /// <summary>See "Database File Layout" in the PostgreSQL manual.</summary>
     private static readonly string[] ServerDirectories =
     [
@@ -115,7 +118,8 @@ internal sealed class DataExchange(ServerStorage context, long generation)
 
     public static IEnumerable<long> FindGenerations(string dataDirectory) =>
         from path in ListEntries(GetWorkParent(dataDirectory))
-        let number = ValueParsers.ParseInteger(Path.GetFileName(path))
+        let name = Path.GetFileName(path).Replace(InnerGenerationPrefix, "", StringComparison.Ordinal)
+        let number = ValueParsers.ParseInteger(name)
         where number is not null
         select number.Value;
 
@@ -483,7 +487,12 @@ internal sealed class DataExchange(ServerStorage context, long generation)
         Files.Rename(temporary, link);
     }
 
-    private string GetWorkDirectory(string location) => Path.Join(GetWorkParent(location), $"{generation}");
+    private string GetWorkDirectory(string location)
+    {
+        var parent = GetWorkParent(location);
+        var prefix = Path.GetFileName(parent) == InnerName ? InnerGenerationPrefix : "";
+        return Path.Join(parent, $"{prefix}{generation}");
+    }
 
     /// <summary>Returns the location for whose work directory the link was made; null for any other link.</summary>
     private static string? FindLocation(string link) =>

@@ -36,6 +36,18 @@ public sealed class DataExchangeTests : IAsyncLifetime
         return _server.DisposeAsync();
     }
 
+    [Fact]
+    public async Task HidesAnInnerWorkDirectoryFromPgRewind()
+    {
+        UnixFileSystem.CreatePrivateDirectories(Live);
+        await File.WriteAllTextAsync(Live + ".haagent-work", "This name is taken.", TestServer.Cancellation);
+
+        await Exchange.BeginAsync();
+
+        Assert.Contains("/pgsql_tmp", Path.GetRelativePath(Live, Exchange.Root), StringComparison.Ordinal);
+        Assert.Equal([Generation], DataExchange.FindGenerations(Live));
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
