@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
@@ -41,7 +42,7 @@ public sealed record ServerVerification(
     public static ServerVerification? FromOptions(IReadOnlyDictionary<string, string> options)
     {
         var mode = options.GetValueOrDefault("sslmode");
-        var root = options.GetValueOrDefault("sslrootcert") ?? Path.Combine(DefaultDirectory, "root.crt");
+        var root = GetOption(options, "sslrootcert") ?? Path.Combine(DefaultDirectory, "root.crt");
         var isVerifying =
             mode is "verify-ca" or "verify-full"
             || (mode == "require" && (root == SystemTrustStore || File.Exists(root)));
@@ -50,7 +51,7 @@ public sealed record ServerVerification(
             return null;
         }
 
-        var (file, directory) = (options.GetValueOrDefault("sslcrl"), options.GetValueOrDefault("sslcrldir"));
+        var (file, directory) = (GetOption(options, "sslcrl"), GetOption(options, "sslcrldir"));
         return new ServerVerification(
             root,
             mode == "verify-full" || root == SystemTrustStore,
@@ -85,7 +86,7 @@ public sealed record ServerVerification(
             );
         }
 
-        if (VerifiesHostName && !certificate.MatchesHostname(host))
+        if (VerifiesHostName && !certificate.MatchesHostname(host) && !NamesAddressAsText(certificate, host))
         {
             throw new AuthenticationException(
                 $"the server's certificate ({certificate.Subject}) is not for the host {host}, as sslmode verify-full requires"
@@ -101,6 +102,27 @@ public sealed record ServerVerification(
         }
 
         return true;
+    }
+
+    /// <summary>As in libpq, a missing option comes from its variable, such as <c>PGSSLROOTCERT</c>.</summary>
+    private static string? GetOption(IReadOnlyDictionary<string, string> options, string keyword) =>
+        options.GetValueOrDefault(keyword)
+        ?? (Environment.GetEnvironmentVariable("PG" + keyword.ToUpperInvariant()) is [_, ..] value ? value : null);
+
+    /// <summary>
+    /// Unlike .NET, libpq accepts an IP address in a DNS name, and in the common name if the certificate lists no IP
+    /// address. Before version 15, it accepted only these forms.
+    /// </summary>
+    private static bool NamesAddressAsText(X509Certificate2 certificate, string host)
+    {
+        var names = certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().FirstOrDefault();
+        if (names is null || !IPAddress.TryParse(host, out _))
+        {
+            return false;
+        }
+
+        var isCommonName = certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false) == host;
+        return names.EnumerateDnsNames().Contains(host) || (isCommonName && !names.EnumerateIPAddresses().Any());
     }
 
     private X509Certificate2Collection? LoadAuthorities()
