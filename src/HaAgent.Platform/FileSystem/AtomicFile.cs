@@ -119,12 +119,17 @@ public static class AtomicFile
         {
             Write(target, content, mode);
         }
-        catch (IOException e) when (e.HResult == Libc.EBUSY)
+        catch (Exception e)
+            when (e is IOException { HResult: Libc.EBUSY } or UnauthorizedAccessException && File.Exists(target))
         {
-            // A file that is mounted into a container cannot be replaced.
+            // A file cannot be replaced if it is mounted into a container, or if only root may change its directory.
             File.Delete(target + TemporarySuffix);
             using var file = new FileStream(target, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
-            File.SetUnixFileMode(file.SafeFileHandle, mode);
+            if (File.GetUnixFileMode(file.SafeFileHandle) != mode)
+            {
+                File.SetUnixFileMode(file.SafeFileHandle, mode);
+            }
+
             file.Write(LosslessText.Encode(content));
             file.SetLength(file.Position);
             file.Flush(flushToDisk: true);
