@@ -226,8 +226,10 @@ internal sealed class PostmasterStarter(
     {
         // The failure may be due to an invalid pg_hba.conf. The agent cannot always detect that, because the error
         // might appear only in PostgreSQL's own log files. So if the rules have changed since the last successful
-        // start, retry with the old rules.
-        if (!failedPlan.KeepsHba && context.Backups.RestoreHba())
+        // start, retry with the old rules. A file that the operator maintains is never replaced.
+        var managesHba =
+            failedPlan.Configuration.GetHbaLines(failedPlan.IsPrimary, failedPlan.IsStandbyLeader) is not null;
+        if (managesHba && !failedPlan.KeepsHba && context.Backups.RestoreHba())
         {
             return failedPlan with { KeepsHba = true };
         }

@@ -3,6 +3,7 @@ using HaAgent.Model.Server;
 using HaAgent.Platform.FileSystem;
 using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Shared.Servers;
+using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests.Configuration.Files;
 
@@ -37,6 +38,46 @@ public class MissingConfigFileTests
 
         Assert.Equal(Path.Combine(a.Options.DataDirectory, "pg_hba.conf"), await a.QueryAsync("SHOW hba_file"));
         Assert.Contains("/nowhere/pg_hba.conf does not exist", a.Log.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task KeepsTheOperatorsHbaFile_WhenAStartFails()
+    {
+        const string Rule = "host all intruder all reject";
+        await using var a = await TestServer.StartPrimaryAsync();
+        await a.StopAsync();
+        var configuration = a.Configuration.DeepClone().AsObject();
+        configuration["postgresql"]!.AsObject().Remove("pg_hba");
+        configuration["postgresql"]!["parameters"]!["shared_preload_libraries"] = "missing";
+        a.Server.Configure(PostgresOptions.Read(configuration, "demo", "a"), []);
+        var file = Path.Join(a.Options.DataDirectory, "pg_hba.conf");
+        await File.AppendAllLinesAsync(file, [Rule], TestServer.Cancellation);
+
+        var result = await a.Server.StartAsync(
+            new(AsPrimary: true, Follow: null),
+            TestServer.DeadlineIn(30),
+            TestServer.WaitTimeout,
+            TestServer.Cancellation
+        );
+
+        Assert.Equal(StartOutcome.Failed, result.Outcome);
+        Assert.Contains(Rule, File.ReadLines(file));
+    }
+
+    [Fact]
+    public async Task WritesAFileInPlace_WhenItsDirectoryIsReadOnly()
+    {
+        using var directory = TempDirectory.Create("conf");
+        var file = directory.GetFilePath("postgresql.conf");
+        var parent = Path.GetDirectoryName(file)!;
+        await File.WriteAllTextAsync(file, "work_mem = 100MB", TestServer.Cancellation);
+        var mode = File.GetUnixFileMode(parent);
+        File.SetUnixFileMode(parent, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+
+        AtomicFile.WriteConfiguration(file, "work_mem = 7MB", "/data");
+
+        File.SetUnixFileMode(parent, mode);
+        Assert.Equal(["work_mem = 7MB"], File.ReadLines(file));
     }
 
     [Fact]
