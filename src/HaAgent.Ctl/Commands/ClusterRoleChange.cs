@@ -1,10 +1,13 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Editing;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
+using HaAgent.Ctl.StandbyClusters;
+using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 using HaAgent.Platform.Http;
@@ -45,6 +48,15 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
 
         context.Terminal.WriteLine("Current cluster topology");
         MemberTable.Print(context, cluster);
+        if (
+            !IsDemotion
+            && cluster.Config is { } config
+            && StrictModeCheck.FindProblem(context.ClusterName, cluster, StoredConfig.Parse(config)) is { } problem
+        )
+        {
+            context.Terminal.WriteLine($"Warning: {problem}.");
+        }
+
         await context.ConfirmAsync(
             $"Are you sure you want to {verb} {context.ClusterName} cluster?",
             $"Aborted cluster {Noun}"

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
+using HaAgent.Diagnostics.Explanations;
 using HaAgent.Diagnostics.Members;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
@@ -102,6 +103,11 @@ internal sealed class ClusterSwitch(CtlContext from, CtlContext to)
         if (!target.IsWritable)
         {
             return $"{target.Name} is being promoted";
+        }
+
+        if (StrictModeCheck.FindProblem(target.Name, target.Cluster, target.Config) is { } problem)
+        {
+            return problem;
         }
 
         var isFollowing =

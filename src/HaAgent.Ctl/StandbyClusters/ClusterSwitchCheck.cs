@@ -130,6 +130,11 @@ internal sealed class ClusterSwitchCheck(SwitchSide source, SwitchSide target)
             _checks.Add(new(DryRunStatus.Warning, $"{source.Name} has synchronous_mode, but {target.Name} does not."));
         }
 
+        if (StrictModeCheck.FindProblem(target.Name, target.Cluster, target.Config) is { } problem)
+        {
+            _checks.Add(new(DryRunStatus.Failed, $"{problem}."));
+        }
+
         // Test the REST and PostgreSQL logins now. A failure after the demotion would leave both clusters read-only.
         const int SourceIsWritable = 409;
         var reply = await target.CheckPromotionAsync();

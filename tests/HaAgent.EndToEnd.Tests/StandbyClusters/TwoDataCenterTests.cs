@@ -237,6 +237,35 @@ public class TwoDataCenterTests : ClusterTestBase
     }
 
     [Fact]
+    public async Task RefusesSwitch_WhileStrictTargetHasNoReplica()
+    {
+        var primary = await StartAsync(
+            new ClusterOptions
+            {
+                Scope = "east",
+                Nodes = 1,
+                UseWitness = false,
+            }
+        );
+        var west = await StartStandbyClusterAsync(primary);
+        var leader = await WaitForStandbyLeaderAsync(west);
+        var replica = west.Nodes.Single(node => node != leader);
+        await RunCtlAsync(west, "edit-config", "-s", "synchronous_mode=on", "-s", "synchronous_mode_strict=on");
+        await replica.StopAsync(LongTimeout);
+
+        var refused = await Cluster.Ctl.RunAsync(["switchover-cluster", "--to", "west", "--force"]);
+
+        Assert.Equal(1, refused.ExitCode);
+        Assert.Contains("no replica that could confirm commits", refused.Out, StringComparison.Ordinal);
+        replica.Start();
+        await Eventually.HoldsAsync("the dry run passes", LongTimeout, async () =>
+            (await Cluster.Ctl.RunAsync(["switchover-cluster", "--to", "west", "--dry-run"])).ExitCode == 0
+        );
+        await RunCtlAsync(Cluster, "switchover-cluster", "--to", "west");
+        await leader.QueryAsync("CREATE TABLE confirmed ()");
+    }
+
+    [Fact]
     public async Task SurvivesLossOfStandbyLeaderAndThenOfPrimaryCluster()
     {
         var remote = await StartAsync(
