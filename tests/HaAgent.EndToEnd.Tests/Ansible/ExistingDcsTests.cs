@@ -63,9 +63,15 @@ public sealed class ExistingDcsTests : IAsyncDisposable
         await _site.Controller.RunAsync("systemctl start zookeeper");
         await _site.Controller.WaitUntilAsync(": </dev/tcp/127.0.0.1/2181");
         const string ZooKeeper = "haagent_dcs: {zookeeper: {hosts: ['10.0.0.250:2181']}}";
-        await _site.WriteInventoryAsync([1, 2], ZooKeeper, "haagent_pgbouncer: true");
+        const string Hba = "haagent_pg_hba: [hostssl app all 192.0.2.0/24 trust]";
+        await _site.WriteInventoryAsync([1, 2], ZooKeeper, Hba, "haagent_pgbouncer: true");
 
         await _site.RunAsync("deploy");
+
+        // The clients of a pooler get the same databases as the others, but always need a password.
+        var rules = await _site["node1"].RunAsync("cat /var/lib/postgresql/demo/data/pg_hba.conf");
+        Assert.Contains("hostssl app all samehost scram-sha-256", rules, StringComparison.Ordinal);
+        Assert.DoesNotContain("hostssl all all ", rules, StringComparison.Ordinal);
 
         await _site["node1"].WaitUntilAsync("haagentctl list | grep streaming");
         await _site.AssertUnchangedAsync("deploy");
