@@ -2,6 +2,7 @@ using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Platform.FileSystem;
+using HaAgent.Platform.Linux;
 using HaAgent.Postgres.Server.Control;
 using HaAgent.Postgres.Server.Monitoring;
 using HaAgent.Postgres.Wal.Archiving;
@@ -203,9 +204,8 @@ internal sealed class DataDirectoryManager(ServerStorage context)
             backlog.SaveBeforeRemoval(cancellationToken);
 
             var system = replacement?.SystemIdentifier;
-            if (method.KeepsData)
+            if (method.KeepsData && TryDiscardForReuse(backlog, replaced, system, cancellationToken))
             {
-                DiscardForReuse(backlog, replaced, system, cancellationToken);
                 return null;
             }
 
@@ -231,7 +231,8 @@ internal sealed class DataDirectoryManager(ServerStorage context)
     }
 
     /// <summary>Leaves the files for a method that overwrites them, and keeps a copy of intact data.</summary>
-    private void DiscardForReuse(
+    /// <returns>False if the disk is too full for the creation marker, so that the files must be removed.</returns>
+    private bool TryDiscardForReuse(
         ArchiveBacklog backlog,
         ReplacedData replaced,
         string? system,
@@ -247,11 +248,20 @@ internal sealed class DataDirectoryManager(ServerStorage context)
         UnusedData.Verify(context, context.DataDirectory);
         var method = context.Configuration.ReplicaMethods[0].Name;
         context.RewindMarker.Write();
-        context.CreationMarker.Write(method);
+        try
+        {
+            context.CreationMarker.Write(method);
+        }
+        catch (IOException e) when (e.HResult == Libc.ENOSPC)
+        {
+            return false;
+        }
+
         KeepFilesForReuse();
         backlog.Kept.Delete();
         context.RewindMarker.Remove();
         PgLog.FilesKept(context.Log, context.DataDirectory, method);
+        return true;
     }
 
     private void RemoveOrMoveAside(DiscardReason reason)

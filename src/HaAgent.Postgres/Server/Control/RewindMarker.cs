@@ -24,7 +24,14 @@ internal sealed class RewindMarker(PostgresOptions options)
     /// data directory may be the only way to free space.
     /// </summary>
     /// <exception cref="IOException">The marker cannot be written. The rewind or removal must not start.</exception>
-    public void Write() => _file.Write("");
+    public void Write()
+    {
+        // A full XFS cannot even create an empty file, and the rewind that has filled it leaves its marker.
+        if (!Exists)
+        {
+            _file.Write("");
+        }
+    }
 
     public void Remove() => _file.Remove();
 }
