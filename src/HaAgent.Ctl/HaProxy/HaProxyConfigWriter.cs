@@ -80,13 +80,15 @@ internal sealed class HaProxyConfigWriter(HaProxyLayout layout)
         yield return "";
         yield return $"listen {backend.Name}";
         yield return FormatBind(layout.BindAddress?.ToString(), port);
-        yield return "    balance roundrobin";
+
+        // A cancel request is a new connection, which must reach the pooler that has the session.
+        var isHeld = layout.HoldsClients && backend.Check.Kind != HaProxyCheckKind.Reader && backend != DirectBackend;
+        yield return isHeld ? "    balance source" : "    balance roundrobin";
         yield return $"    option httpchk OPTIONS {backend.Check.Target}";
         yield return "    http-check expect status 200";
 
         // Other checks for reads promise something about the data, such as a limit on its lag.
         var isPlainReplica = backend.Check.Target is "/replica" or "/replica?pgbouncer=up";
-        var isHeld = layout.HoldsClients && backend.Check.Kind != HaProxyCheckKind.Reader && backend != DirectBackend;
         var keepsSessions = isPlainReplica || isHeld;
         if (keepsSessions)
         {
@@ -94,14 +96,15 @@ internal sealed class HaProxyConfigWriter(HaProxyLayout layout)
                 ? "    # Running queries can finish on a replica that is being drained."
                 : "    # PgBouncer holds its clients during a switchover, so their sessions must stay open.";
             yield return "    # Only the connections to a lost host are closed, after 7 s without an acknowledgement.";
-            yield return "    srvtcpka-idle 3s";
-            yield return "    srvtcpka-intvl 1s";
         }
         else
         {
             yield return "    default-server on-marked-down shutdown-sessions";
+            yield return "    # After a reload, no health check closes the older sessions.";
         }
 
+        yield return "    srvtcpka-idle 3s";
+        yield return "    srvtcpka-intvl 1s";
         if (layout.Members.Any(member => member.AgentPort is not null))
         {
             yield return $"    default-server agent-inter 100ms agent-send \"{backend.Check.Target}\\n\"";
