@@ -107,7 +107,7 @@ public sealed record NodeRecord
 
     /// <summary>
     /// The member that this replica streamed from under the last leader; null if this node was that leader. In failsafe
-    /// mode, a replica that is started while the DCS shows no leader streams from this member again.
+    /// mode or a pause, a replica that is started while the DCS shows no leader streams from this member again.
     /// </summary>
     public Upstream? Upstream { get; init; }
 

@@ -1,6 +1,7 @@
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Requests;
 using HaAgent.Core.State.Repair;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Server;
@@ -17,6 +18,28 @@ public class StoppedServerRuleTests
         State = ControlState.InProduction,
         HasStandbySignal = false,
     };
+
+    [Fact]
+    public void KeepsItsUpstream_WhenRestartedInAPauseWithoutLeader()
+    {
+        var upstream = new Upstream(new("a"), "postgres://a");
+        var restart = new Restart(1, false, null).WithStopped(true);
+        var given = Given
+            .Stopped()
+            .Paused()
+            .WithoutLeader()
+            .WithState(s =>
+                s.With(
+                    new()
+                    {
+                        Procedure = restart,
+                        Record = new() { Upstream = upstream },
+                    }
+                )
+            );
+
+        Assert.Equal(upstream, given.AssertStartsJob<JobSpec.StartReplica>(ReasonId.RestartStarting).Follow);
+    }
 
     [Fact]
     public void StartsAsReplicaOfLeader() =>

@@ -36,12 +36,13 @@ internal static class FailsafePolicy
 
     /// <summary>
     /// Returns the member that a stopped replica streams from if it is started while the DCS is unavailable or shows no
-    /// leader. Returns null outside failsafe mode, and for a server that was not a healthy replica.
+    /// leader. Returns null outside failsafe mode and a pause, and for a server that was not a healthy replica.
     /// </summary>
     /// <remarks>The primary may still be running, and its commits may be waiting for this replica.</remarks>
     public static Upstream? GetUpstreamWithoutLeaderKey(NodeView view)
     {
-        if (!view.Settings.Failsafe || view.Cluster?.Leader is not null || view.Settings.Tags.NoStream)
+        var mayHavePrimary = view.Settings.Failsafe || view.IsPaused();
+        if (!mayHavePrimary || view.Cluster?.Leader is not null || view.Settings.Tags.NoStream)
         {
             return null;
         }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Failsafe;
 using HaAgent.Core.Rules.Jobs;
 using HaAgent.Core.Rules.Requests;
 using HaAgent.Core.Rules.Sync;
@@ -75,8 +76,9 @@ internal static class RestartRules
             return null;
         }
 
+        var upstream = view.GetUpstream() ?? FailsafePolicy.GetUpstreamWithoutLeaderKey(view);
         return new StartJob(
-            new JobSpec.StartReplica(view.GetUpstream(), JobDecisions.GetStartTimeout(view), JobSpec.Restart)
+            new JobSpec.StartReplica(upstream, JobDecisions.GetStartTimeout(view), JobSpec.Restart)
             {
                 Purpose = JobPurpose.Restart,
             },
