@@ -382,6 +382,9 @@ internal sealed class ShutdownSteps(
             {
                 return false;
             }
+
+            // A logical consumer that never confirms its last position would delay the shutdown checkpoint forever.
+            await postgres.TerminateHungWalSendersAsync(keepLast: true, cancellationToken);
         }
 
         return true;

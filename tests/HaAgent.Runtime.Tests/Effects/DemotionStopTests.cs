@@ -7,6 +7,17 @@ namespace HaAgent.Runtime.Tests.Effects;
 public class DemotionStopTests
 {
     [Fact]
+    public async Task TerminatesLaggingWalSenders_WhenTheShutdownHangs()
+    {
+        var server = new FakeStoppingServer(shutsDownAfter: null);
+
+        await server.CreateSteps().StopForDemotionAsync(CancellationToken.None);
+
+        Assert.True(server.HasTerminatedLaggingWalSenders);
+        Assert.False(server.HasTerminatedWalSenders); // The standby cluster still needs the last one.
+    }
+
+    [Fact]
     public async Task ArchivesShutdownCheckpoint_WhenFencedDuringShutdown()
     {
         var server = new FakeStoppingServer(shutsDownAfter: TimeSpan.Zero);

@@ -50,6 +50,8 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IServerLife
 
     public void RequestFastShutdown(Instant deadline) => Signal(StopMode.Fast);
 
+    public bool HasTerminatedLaggingWalSenders { get; private set; }
+
     public bool HasArchivedShutdownCheckpoint { get; private set; }
 
     public Task<StepResult> ArchiveShutdownCheckpointAsync(CancellationToken cancellationToken)
@@ -115,6 +117,7 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IServerLife
     public Task TerminateHungWalSendersAsync(bool keepLast, CancellationToken cancellationToken)
     {
         HasTerminatedWalSenders |= !keepLast;
+        HasTerminatedLaggingWalSenders = true;
         return Task.CompletedTask;
     }
 
