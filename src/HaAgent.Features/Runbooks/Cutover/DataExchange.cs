@@ -155,6 +155,10 @@ internal sealed class DataExchange(ServerStorage context, long generation)
     public void MarkReady(bool keepsOld)
     {
         var hash = HashControlFile(New) ?? throw new StepFailedException($"{New} has no control file");
+
+        // A rewind of this member removes the work directories that are inside its tablespaces.
+        var missing = Array.Find(ReadDirectoryList(), work => !Directory.Exists(work));
+        Require(missing is null, $"{missing} has been removed, so the new data is incomplete; start again");
         if (keepsOld)
         {
             Files.Write(KeepMarker, "");

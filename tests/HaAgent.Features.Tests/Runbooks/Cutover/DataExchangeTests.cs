@@ -37,6 +37,15 @@ public sealed class DataExchangeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task RefusesNewData_WhoseTablespaceHasBeenRemoved()
+    {
+        await PrepareAsync(isRestore: true, isReady: false);
+        UnixFileSystem.DeleteDirectoryIfExists(Path.Join(Volumes, "space.haagent-work"));
+
+        Assert.Throws<StepFailedException>(() => Exchange.MarkReady(keepsOld: true));
+    }
+
+    [Fact]
     public async Task HidesAnInnerWorkDirectoryFromPgRewind()
     {
         UnixFileSystem.CreatePrivateDirectories(Live);
