@@ -85,6 +85,12 @@ public class MajorUpgradeTests : OperationsTestBase
             await leader.QueryAsync(cure);
         }
 
+        var baseFile = Path.Join(leader.DataDirectory, "postgresql.base.conf");
+        var original = File.ReadAllText(baseFile);
+        File.AppendAllText(baseFile, "promote_trigger_file = 'promote'\n");
+        await RunAsync(Upgrade + " --allow-slot-loss", exitCode: 1, "promote_trigger_file");
+        File.WriteAllText(baseFile, original);
+
         await leader.QueryAsync("SELECT pg_replication_origin_create('pgl_shop')::text");
         await RunAsync(Upgrade + " --allow-slot-loss --dry-run", exitCode: 0, "pgl_shop");
 

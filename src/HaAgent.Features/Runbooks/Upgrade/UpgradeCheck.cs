@@ -191,10 +191,7 @@ internal sealed class UpgradeCheck(ServerStorage context, NewPrograms programs, 
             ["ssl_cert_file"] = "server.crt",
             ["ssl_key_file"] = "server.key",
         };
-        var settings = context
-            .ReadConfFiles()
-            .Where(setting => !OmittedParameters.Contains(setting.Name) && !RecoveryParameters.Contains(setting.Name));
-        foreach (var setting in settings)
+        foreach (var setting in context.ReadConfFiles().Where(IsTried))
         {
             values[setting.Name] = setting.Name == "stats_temp_directory" ? "pg_stat_tmp" : setting.Value;
         }
@@ -208,6 +205,17 @@ internal sealed class UpgradeCheck(ServerStorage context, NewPrograms programs, 
         );
 
         static bool IsTlsPath(string name) => name.Split('_') is ["ssl", .., "file" or "dir"];
+    }
+
+    private bool IsTried(ConfSetting setting)
+    {
+        // Version 16 has removed this parameter. The agent omits it from its own file, but not from the operator's.
+        if (setting.Name == "promote_trigger_file")
+        {
+            return setting.File != context.Configuration.ConfPath;
+        }
+
+        return !OmittedParameters.Contains(setting.Name) && !RecoveryParameters.Contains(setting.Name);
     }
 
     private async Task CheckBackupAsync(CancellationToken cancellationToken)
