@@ -66,7 +66,7 @@ internal sealed class AccessRules
     /// <summary>Checks whether a state-changing request is allowed.</summary>
     /// <param name="isFailsafe">
     /// Whether a refusal could demote the leader. Such a request must work even if the member list is stale, so
-    /// <c>restapi.allowlist_include_members</c> does not apply.
+    /// <c>restapi.allowlist_include_members</c> alone does not restrict it.
     /// </param>
     /// <returns>The error response; null if the request is allowed.</returns>
     public async ValueTask<HttpReply?> AuthorizeAsync(HttpRequest request, ClusterState? cluster, bool isFailsafe)
@@ -76,8 +76,10 @@ internal sealed class AccessRules
             return HttpReply.Text(403, "Cross-origin requests are refused");
         }
 
-        var allowedCluster = _options.AllowlistIncludeMembers && !isFailsafe ? cluster : null;
-        if (RequiresAddressCheck(includeMembers: !isFailsafe) && !await IsAddressAllowedAsync(request, allowedCluster))
+        if (
+            RequiresAddressCheck(includeMembers: !isFailsafe)
+            && !await IsAddressAllowedAsync(request, cluster, isFailsafe)
+        )
         {
             return HttpReply.Text(403, "Access is denied");
         }
@@ -222,9 +224,26 @@ internal sealed class AccessRules
     private static async ValueTask<bool> IsFromMemberHostAsync(HttpRequest request, ClusterState? cluster) =>
         IPAddress.IsLoopback(request.GetAddress()) || await IsMemberAddressAsync(request, cluster);
 
-    private async ValueTask<bool> IsAddressAllowedAsync(HttpRequest request, ClusterState? cluster) =>
-        await _allowlist.ContainsAsync(request.GetAddress(), request.GetStoppingToken())
-        || await IsMemberAddressAsync(request, cluster);
+    private async ValueTask<bool> IsAddressAllowedAsync(HttpRequest request, ClusterState? cluster, bool isFailsafe)
+    {
+        var (address, stopping) = (request.GetAddress(), request.GetStoppingToken());
+        if (await _allowlist.ContainsAsync(address, stopping))
+        {
+            return true;
+        }
+
+        if (!_options.AllowlistIncludeMembers)
+        {
+            return false;
+        }
+
+        // The member key of a leader that cannot reach the DCS expires, but the failsafe key still lists it.
+        return await IsMemberAddressAsync(request, cluster)
+            || (
+                isFailsafe
+                && await MemberHosts.AnyAddressAsync(cluster?.Failsafe?.Values ?? [], address.Equals, stopping)
+            );
+    }
 
     private static ValueTask<bool> IsMemberAddressAsync(HttpRequest request, ClusterState? cluster) =>
         MemberHosts.AnyAddressAsync(

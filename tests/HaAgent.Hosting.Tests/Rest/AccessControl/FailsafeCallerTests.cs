@@ -49,6 +49,18 @@ public class FailsafeCallerTests
         Assert.Equal(403, (await api.SendAsync("POST", "/reload")).Code);
     }
 
+    [Theory]
+    [InlineData("true", 200), InlineData("false", 403)]
+    public async Task AddsTheMembersToAnAllowlist(string includesMembers, int code)
+    {
+        var status = CreateReplicaStatus(leaderHost: SecuredApi.GetExternalAddress().ToString());
+        await using var api = await StartAsync(
+            $"allowlist: [{RemoteHost}], allowlist_include_members: {includesMembers}",
+            status
+        );
+        Assert.Equal(code, (await PostFailsafeAsync(api, "n2")).Code);
+    }
+
     [Fact]
     public async Task Accepts_WhenTheLeadersMemberKeyHasExpired()
     {
