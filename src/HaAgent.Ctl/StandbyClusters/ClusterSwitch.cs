@@ -16,6 +16,9 @@ internal sealed class ClusterSwitch(CtlContext from, CtlContext to)
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(10);
 
+    /// <summary>The target's leader that was seen to have all WAL of the source, and where that WAL ends.</summary>
+    private (NodeName Leader, WalPosition Final)? _verified;
+
     /// <param name="upstream">The section <c>standby_cluster</c> for the demoted cluster; empty to derive it.</param>
     /// <exception cref="CtlException">A step has failed or timed out.</exception>
     public async Task RunAsync(JsonObject upstream)
@@ -105,7 +108,9 @@ internal sealed class ClusterSwitch(CtlContext from, CtlContext to)
             return $"{target.Name} is being promoted";
         }
 
-        if (StrictModeCheck.FindProblem(target.Name, target.Cluster, target.Config) is { } problem)
+        var problem = CheckSwitchPoint(target)
+            ?? StrictModeCheck.FindProblem(target.Name, target.Cluster, target.Config);
+        if (problem is not null)
         {
             return problem;
         }
@@ -167,9 +172,31 @@ internal sealed class ClusterSwitch(CtlContext from, CtlContext to)
 
         // The first write makes a concurrent or delayed promotion in the opposite direction fail.
         Report($"{target.Name} has the final LSN {final}");
+        _verified = (target.Cluster.LeaderName, new(target.Leader.Answer?.Timeline ?? default, final));
         await source.PatchAsync([]);
         await target.PatchAsync(promotion);
         return null;
+    }
+
+    /// <summary>Checks that no WAL was lost if a member other than the verified one has been promoted.</summary>
+    /// <returns>What the check waits for; null if it has passed.</returns>
+    private string? CheckSwitchPoint(SwitchSide target)
+    {
+        if (_verified is not var (leader, final) || leader == target.Cluster.LeaderName)
+        {
+            return null;
+        }
+
+        if (target.Cluster.History?.FirstOrDefault(line => line.ParentTimeline == final.Timeline) is not { } end)
+        {
+            return $"{target.Name} has another leader, which has not published its history yet";
+        }
+
+        return end.SwitchPoint >= final.Lsn
+            ? null
+            : throw new CtlException(
+                $"{target.Name} has failed over at {end.SwitchPoint}, before the final LSN {final.Lsn}, and lacks the commits in between. Stop the agents of {from.ClusterName} to keep its data from being rewound."
+            );
     }
 
     private void Report(string progress) =>

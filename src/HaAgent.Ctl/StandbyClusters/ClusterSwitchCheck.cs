@@ -135,6 +135,17 @@ internal sealed class ClusterSwitchCheck(SwitchSide source, SwitchSide target)
             _checks.Add(new(DryRunStatus.Failed, $"{problem}."));
         }
 
+        // An agent that starts after the promotion was requested no longer knows where to get the remaining WAL.
+        foreach (var name in target.Survey.FindMissingMembers())
+        {
+            _checks.Add(
+                new(
+                    DryRunStatus.Failed,
+                    $"{name} of {target.Name} is down, and could be promoted without the last commits. Start it, or use demote-cluster and promote-cluster."
+                )
+            );
+        }
+
         // Test the REST and PostgreSQL logins now. A failure after the demotion would leave both clusters read-only.
         const int SourceIsWritable = 409;
         var reply = await target.CheckPromotionAsync();

@@ -257,6 +257,7 @@ public class TwoDataCenterTests : ClusterTestBase
 
         Assert.Equal(1, refused.ExitCode);
         Assert.Contains("no replica that could confirm commits", refused.Out, StringComparison.Ordinal);
+        Assert.Contains($"{replica.Name} of west is down", refused.Out, StringComparison.Ordinal);
         replica.Start();
         await Eventually.HoldsAsync("the dry run passes", LongTimeout, async () =>
             (await Cluster.Ctl.RunAsync(["switchover-cluster", "--to", "west", "--dry-run"])).ExitCode == 0
