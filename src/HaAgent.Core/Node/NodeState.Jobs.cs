@@ -37,7 +37,7 @@ public sealed partial record NodeState
             {
                 AttemptedRequestVersion = stop.Request,
             },
-            JobSpec.StopForRestart when ended.Result is JobResult.Aborted => this,
+            JobSpec.StopForRestart when ended.Result is JobResult.Aborted or JobResult.Canceled => this,
             JobSpec.StopForHandover stop => this with
             {
                 Server = Server.WithServerStopped(),

@@ -3,6 +3,7 @@ using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Server;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
@@ -131,10 +132,20 @@ internal static class FailsafePolicy
         return timeout < MaxRequestTimeout ? timeout : MaxRequestTimeout;
     }
 
+    /// <summary>Returns whether a restart must give way, because the primary could not start without the DCS.</summary>
+    public static bool MustCancelRestart(NodeView view) =>
+        IsPreparingRestart(view)
+        && NeedsFailsafe(view)
+        && (view.IsDcsUnavailable() || view.Authority is WriteAuthority.FailsafePromises);
+
+    private static bool IsPreparingRestart(NodeView view) =>
+        view.Job is { Spec: JobSpec.StopForRestart { Checkpoint: true }, Phase: not JobPhase.Stopping };
+
     private static bool NeedsFailsafe(NodeView view)
     {
         // A procedure such as a switchover needs the lease itself; failsafe mode cannot replace it.
-        if (!view.Settings.Failsafe || view.IsPaused() || view.State.Procedure is not null)
+        var needsLease = view.State.Procedure is not null && !IsPreparingRestart(view);
+        if (!view.Settings.Failsafe || view.IsPaused() || needsLease)
         {
             return false;
         }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Failsafe;
 using HaAgent.Core.Rules.Promotion;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Cluster;
@@ -89,6 +90,9 @@ internal static class RunningJobRules
 
             case { IsCancelable: true } when view.GetHold() is { StopsServers: true }:
                 return ReasonId.Held;
+
+            case JobSpec.StopForRestart when FailsafePolicy.MustCancelRestart(view):
+                return ReasonId.DcsUnavailable;
 
             // Do not hold the lock while waiting for a script whose result no longer matters.
             case JobSpec.PrePromote script when PromotionRules.IsPrePromoteObsolete(view, script):

@@ -176,6 +176,15 @@ internal static class RequestAndJobExamples
             Given.EmptyDirectory().WithState(s => s.With(new() { IsShutdownRequested = true })).WithJob(BaseBackup)
         ),
         Expect<Decision.CancelJob>(
+            ReasonId.DcsUnavailable,
+            "In failsafe mode, the DCS fails during the checkpoint before a restart of the primary",
+            Given
+                .Primary()
+                .WithFailsafeMode("a", "b", "c")
+                .WithJob(new JobSpec.StopForRestart(Checkpoint: true))
+                .WithDcsUnavailable()
+        ),
+        Expect<Decision.CancelJob>(
             ReasonId.JobSourceLost,
             "A former leader sends no base backup",
             Stalled(BaseBackup with { Source = FormerLeader })
