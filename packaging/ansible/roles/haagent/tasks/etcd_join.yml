@@ -5,6 +5,12 @@
     _haagent_etcd_remote: >-
       {{ _haagent_etcdctl }} --endpoints https://{{ _haagent_hosts[_haagent_with_etcd_data[0]].address }}:{{ _haagent_ports.etcd }}
   block:
+    # systemd keeps restarting a member without data. After its removal, it would create new data under its old ID.
+    - name: Stop an etcd that has lost its data
+      ansible.builtin.systemd:
+        name: etcd
+        state: stopped
+
     # A member that has lost its data must not vote again under its old ID.
     - name: Remove an earlier member with this address
       ansible.builtin.import_tasks: etcd_remove.yml
