@@ -136,7 +136,10 @@ internal sealed class ClusterSwitchCheck(SwitchSide source, SwitchSide target)
         }
 
         // An agent that starts after the promotion was requested no longer knows where to get the remaining WAL.
-        foreach (var name in target.Survey.FindMissingMembers())
+        var unreachable = target
+            .Survey.Reports.Where(report => report.Error is not null)
+            .Select(report => report.Name.Value);
+        foreach (var name in unreachable.Union(target.Survey.FindMissingMembers()))
         {
             _checks.Add(
                 new(
