@@ -36,11 +36,13 @@ internal sealed class SynchronousNode
     public void Configure(SyncSettings settings) =>
         _view = _view with { Settings = _view.Settings with { Sync = settings } };
 
-    public SynchronousNode WithNoFailoverTag(string name)
+    public SynchronousNode WithNoFailoverTag(string name) => WithTags(name, tags => tags with { NoFailover = true });
+
+    public SynchronousNode WithTags(string name, Func<Tags, Tags> change)
     {
         var cluster = _view.Cluster!;
         var member = cluster.FindMember(new(name))!;
-        var members = cluster.Members.Replace(member, member with { Tags = member.Tags with { NoFailover = true } });
+        var members = cluster.Members.Replace(member, member with { Tags = change(member.Tags) });
         _view = _view with { Dcs = new DcsReading.Available(cluster with { Members = members }, _view.At) };
         return this;
     }

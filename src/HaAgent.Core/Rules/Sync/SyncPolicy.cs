@@ -349,6 +349,12 @@ internal static class SyncPolicy
         SyncStandbyList current
     )
     {
+        // If all hosts shut down together, a standby that was released now could not succeed this node afterward.
+        if (view.State.IsShutdownRequested && AreAllConfirming(view, sql, current))
+        {
+            return current.Names;
+        }
+
         var selected = GetTrustedStandbys(view, sql, cluster);
         if (!selected.IsEmpty || view.Settings.Sync.IsStrict)
         {
@@ -356,6 +362,14 @@ internal static class SyncPolicy
         }
 
         return [.. current.Names.Where(name => MayReconnect(view, cluster, name))];
+    }
+
+    private static bool AreAllConfirming(NodeView view, SqlReading.Answered sql, SyncStandbyList standbys)
+    {
+        var confirmed = SyncCandidates.GetConfirmedLsns(sql);
+        return !standbys.Names.IsEmpty
+            && FindStalledStandby(view) is null
+            && standbys.Names.All(name => confirmed.ContainsKey(name) && !IsExcluded(view, name));
     }
 
     private static bool MayReconnect(NodeView view, ClusterState cluster, string name)

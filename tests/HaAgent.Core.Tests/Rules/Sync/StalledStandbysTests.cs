@@ -1,3 +1,4 @@
+using HaAgent.Core.Node;
 using HaAgent.Model.Settings;
 using HaAgent.Shared.Nodes;
 
@@ -24,6 +25,18 @@ public class StalledStandbysTests
     [InlineData(6.5, Removed)]
     public void WaitsAsWithoutSubstitute_WhenThatCannotBePromoted(double seconds, string expected) =>
         Assert.Equal(expected, Stall(CreatePrimary().WithNoFailoverTag("c"), seconds, ("b", 5), ("c", 0)));
+
+    [Fact]
+    public void KeepsAStoppingStandby_WhileTheLeaderStopsToo()
+    {
+        var node = CreatePrimary().WithTags("b", tags => tags.WithNoSync());
+        Assert.Equal(Removed, node.Probe("b", ("b", 0)));
+
+        node.Apply(new ShutdownStarted());
+
+        Assert.Equal(Kept, node.Probe("b", ("b", 0)));
+        Assert.Equal(Removed, node.Probe("b"));
+    }
 
     [Fact]
     public void DoesNotCountIdleTime() =>
