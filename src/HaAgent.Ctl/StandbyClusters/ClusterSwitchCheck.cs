@@ -42,6 +42,12 @@ internal sealed class ClusterSwitchCheck(SwitchSide source, SwitchSide target)
             await CheckReplicationAsync();
         }
 
+        if (target.Standby is not null)
+        {
+            // After the demotion, a refusal would leave both clusters without writes.
+            CheckReplicasOfTarget(source.Standby is null ? DryRunStatus.Failed : DryRunStatus.Warning);
+        }
+
         string[] steps =
         [
             $"Demote {source.Name}. Its primary shuts down cleanly, and writes stop.",
@@ -76,6 +82,29 @@ internal sealed class ClusterSwitchCheck(SwitchSide source, SwitchSide target)
                 ? new(DryRunStatus.Ok, $"{side.Name} is led by {side.Leader.Name}.")
                 : new(DryRunStatus.Failed, $"{side.Name} {problem}.")
         );
+    }
+
+    private void CheckReplicasOfTarget(DryRunStatus severity)
+    {
+        if (StrictModeCheck.FindProblem(target.Name, target.Cluster, target.Config) is { } problem)
+        {
+            _checks.Add(new(severity, $"{problem}."));
+        }
+
+        // An agent that starts after the promotion was requested no longer knows where to get the remaining WAL.
+        var unreachable =
+            from member in target.Cluster.Members
+            where !member.Tags.NoFailover && target.Survey.GetReport(member.Name).Error is not null
+            select member.Name.Value;
+        foreach (var name in unreachable.Union(target.Survey.FindMissingMembers()))
+        {
+            _checks.Add(
+                new(
+                    severity,
+                    $"{name} of {target.Name} is down, and could be promoted without the last commits. Start it, or run haagentctl forget if it is gone."
+                )
+            );
+        }
     }
 
     private async Task CheckUnloggedTablesAsync()
@@ -128,25 +157,6 @@ internal sealed class ClusterSwitchCheck(SwitchSide source, SwitchSide target)
         if (source.Survey.Settings.Sync.IsOn && SyncSchema.Mode.ReadOrDefault(target.Config) == SyncMode.Off)
         {
             _checks.Add(new(DryRunStatus.Warning, $"{source.Name} has synchronous_mode, but {target.Name} does not."));
-        }
-
-        if (StrictModeCheck.FindProblem(target.Name, target.Cluster, target.Config) is { } problem)
-        {
-            _checks.Add(new(DryRunStatus.Failed, $"{problem}."));
-        }
-
-        // An agent that starts after the promotion was requested no longer knows where to get the remaining WAL.
-        var unreachable = target
-            .Survey.Reports.Where(report => report.Error is not null)
-            .Select(report => report.Name.Value);
-        foreach (var name in unreachable.Union(target.Survey.FindMissingMembers()))
-        {
-            _checks.Add(
-                new(
-                    DryRunStatus.Failed,
-                    $"{name} of {target.Name} is down, and could be promoted without the last commits. Start it, or use demote-cluster and promote-cluster."
-                )
-            );
         }
 
         // Test the REST and PostgreSQL logins now. A failure after the demotion would leave both clusters read-only.
