@@ -32,6 +32,7 @@ public sealed partial class HostResolver
     /// <summary>How long a caller waits for current addresses if earlier ones are known.</summary>
     private static readonly TimeSpan RefreshTimeout = TimeSpan.FromMilliseconds(100);
 
+    private static readonly TimeSpan DistantServerTimeout = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PrefetchInterval = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan SlowDuration = TimeSpan.FromSeconds(2);
@@ -96,7 +97,7 @@ public sealed partial class HostResolver
             ? address.ToString()
             : host;
 
-    /// <summary>Returns the last good addresses if a lookup does not succeed now. Blocks for up to 2 s.</summary>
+    /// <summary>Returns the last good addresses if a lookup does not succeed now. Blocks for up to 500 ms.</summary>
     /// <returns>Empty if DNS works, if the name is gone, or if <paramref name="host"/> is not a host name.</returns>
     public ImmutableArray<IPAddress> GetFallbackAddresses(string host)
     {
@@ -108,7 +109,7 @@ public sealed partial class HostResolver
         var entry = StartIfDue(host, MinInterval);
 
         // A distant name server is not a fault, and a needless change of primary_conninfo restarts the WAL receiver.
-        var remaining = SlowDuration - Stopwatch.GetElapsedTime(entry.StartedAt);
+        var remaining = DistantServerTimeout - Stopwatch.GetElapsedTime(entry.StartedAt);
         var timeout = entry.Latest.Problem is null && remaining > RefreshTimeout ? remaining : RefreshTimeout;
         var isResolved = entry.Lookup.Wait(timeout) && entry.Latest.Error == SocketError.Success;
         return isResolved ? [] : entry.Latest.Addresses;
