@@ -12,6 +12,7 @@ internal sealed class SimSettings : ISettingsSource
     private LocalSettings _local;
     private JsonObject _dynamic;
     private long _configGeneration = 1;
+    private long _reloadCount = 1;
 
     /// <param name="bootstrap">The JSON that the bootstrapping node writes to <c>/config</c>.</param>
     /// <param name="saved">The dynamic configuration saved in the data directory, or null if there is none.</param>
@@ -40,7 +41,9 @@ internal sealed class SimSettings : ISettingsSource
         _dynamic = json;
         if (BuildSettings() is { } settings)
         {
-            Current = settings;
+            // The real agent rewrites postgresql.conf after any change. Only this one affects the simulated file.
+            _configGeneration += settings.Sync.IsOn == Current.Sync.IsOn ? 0 : 1;
+            Current = settings with { ConfigGeneration = _configGeneration };
             DynamicJson = json.ToJsonString();
         }
         else
@@ -52,13 +55,9 @@ internal sealed class SimSettings : ISettingsSource
     public void ReloadLocal()
     {
         _configGeneration++;
+        _reloadCount++;
         _local = _readLocalSettings();
-        Current = BuildSettings()
-            ?? Current with
-            {
-                ConfigGeneration = _configGeneration,
-                ReloadCount = _configGeneration,
-            };
+        Current = BuildSettings() ?? Current with { ConfigGeneration = _configGeneration, ReloadCount = _reloadCount };
     }
 
     private HaSettings? BuildSettings() =>
@@ -66,7 +65,7 @@ internal sealed class SimSettings : ISettingsSource
             ? accepted.Settings with
             {
                 ConfigGeneration = _configGeneration,
-                ReloadCount = _configGeneration,
+                ReloadCount = _reloadCount,
             }
             : null;
 }
