@@ -34,6 +34,8 @@ public class RecordFuzzTests
             {
                 Assert.Equal(ReasonId.Leading, decision.Reason.Id);
                 node.RunUntilStable();
+                node.RunHousekeeping(); // One task repairs the recreated slots and the deposed primaries in turn.
+                node.RunUntilStable();
                 Assert.All(node.Cluster.Unreadable, record =>
                     Assert.True(record.Record is null or DcsRecord.Failover && record.Key != "members/a", record.Key)
                 );
