@@ -287,7 +287,7 @@ internal sealed class BacklogArchiver : IAsyncDisposable
         if (result.Succeeded && await _commands.MayBeTruncatedAsync(name, path, MinTimeout, cancellationToken))
         {
             _backlog.Unstage(name);
-            return $"restore_command delivers only a part of {name}; check that command, and remove the archived file only if it is incomplete";
+            return $"restore_command delivers only a part of {name}; if the archived file is incomplete, delete it";
         }
 
         _backlog.Remove(name);
