@@ -223,6 +223,7 @@ public enum ReasonId
     NotSynchronous,
     QuorumNotReached,
     PromotionAwaitsCheckpointer,
+    PromotionAwaitsSyncKey,
     BehindReleasedLeader,
     TimelineBehind,
     PollingPeers,

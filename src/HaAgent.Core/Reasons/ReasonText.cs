@@ -240,6 +240,7 @@ public static class ReasonText
             PromotionInProgress => "updated leader lock during promote",
             PromotionAwaitsCheckpointer =>
                 "delaying the promotion until the checkpointer has loaded synchronous_standby_names",
+            PromotionAwaitsSyncKey => "delaying the promotion until /sync no longer lists the lost members",
 
             // Election
             NoFailoverTag => "following a different leader because I am not allowed to promote",

@@ -141,8 +141,13 @@ internal static class Waits
             WaitingForSyncRelease => new WaitEnd.Deadline("twice loop_wait"),
             StartingAsPrimary => new WaitEnd.Deadline("primary_start_timeout"),
             SteppingDown => new WaitEnd.Deadline("3 s without progress"),
-            WriteFaultAwaitsTimeout or WriteFaultAwaitsRestart or PromotionInProgress or PromotionAwaitsCheckpointer =>
-                new WaitEnd.Deadline("unwritable_timeout, with a backoff after repeated failures"),
+            WriteFaultAwaitsTimeout
+            or WriteFaultAwaitsRestart
+            or PromotionInProgress
+            or PromotionAwaitsCheckpointer
+            or PromotionAwaitsSyncKey => new WaitEnd.Deadline(
+                "unwritable_timeout, with a backoff after repeated failures"
+            ),
 
             DcsUnavailable or AcquiringInitializeKey => new WaitEnd.Action("the DCS is read again"),
             PeerIsAhead or PeerIsInPreferredSite or PeerHasHigherPriority or YieldingToRequestedCandidate =>

@@ -94,6 +94,7 @@ internal static class DecisionCatalog
             NotSynchronous,
             QuorumNotReached,
             PromotionAwaitsCheckpointer,
+            PromotionAwaitsSyncKey,
             BehindReleasedLeader,
             TimelineBehind,
             WaitingForPeers,

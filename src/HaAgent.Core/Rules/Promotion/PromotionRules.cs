@@ -198,6 +198,11 @@ internal static class PromotionRules
             return NextTimeline.Reserve(view);
         }
 
+        if (SyncPolicy.MustReleaseStandbysBeforePromotion(view))
+        {
+            return new Wait(ReasonId.PromotionAwaitsSyncKey);
+        }
+
         if (!SyncPolicy.IsReadyForSyncCommits(view))
         {
             return new Wait(ReasonId.PromotionAwaitsCheckpointer);

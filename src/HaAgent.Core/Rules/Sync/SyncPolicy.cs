@@ -105,6 +105,14 @@ internal static class SyncPolicy
                 : null;
         }
 
+        if (MustReleaseStandbysBeforePromotion(view))
+        {
+            var version = view.Cluster!.Sync.Version;
+            return view.State.Replication.OverwrittenVersion == version
+                ? null
+                : new SyncChange.WriteSyncKey(Quorum: 0, Standbys: [], version);
+        }
+
         // A candidate loads the value for its promotion while the primary still serves.
         var isCandidate = view.HasOtherLeader() && !view.IsPaused() && view.Cluster!.Sync.Lists(view.Self);
         if (isCandidate && GetInitialStandbyNames(view) is [_, ..] names && names != sql.SynchronousStandbyNames)
@@ -215,6 +223,29 @@ internal static class SyncPolicy
     public static bool IsReadyForSyncCommits(NodeView view) =>
         !(view.Settings.Sync.IsOn && view.State.Replication.IsStepInProgress)
         && (view.State.Replication.CommitsWaitForStandbys || string.IsNullOrEmpty(GetInitialStandbyNames(view)));
+
+    /// <summary>
+    /// Returns whether this node is about to promote its server, and <c>/sync</c> still makes commits wait although no
+    /// member is left that could confirm them.
+    /// </summary>
+    /// <remarks>
+    /// A primary would empty <c>/sync</c> in its first step anyway. But PostgreSQL begins a checkpoint with the
+    /// promotion, and commits would wait until the checkpointer is free to load the empty value. The timeline is
+    /// reserved only after the data has passed its checks, so until then the former leader remains eligible.
+    /// </remarks>
+    public static bool MustReleaseStandbysBeforePromotion(NodeView view)
+    {
+        var isAboutToPromote = view.HoldsLock() && view.State.Promotion.ReservedTimeline.IsKnown;
+        if (!isAboutToPromote || view.Settings.Sync.IsStrict || view.Cluster is not { } cluster)
+        {
+            return false;
+        }
+
+        var isAlone =
+            view.IsMemberListComplete()
+            && cluster.Members.All(member => member.Name == view.Self || member.Name == cluster.DeposedLeader);
+        return isAlone && !string.IsNullOrEmpty(GetInitialStandbyNames(view));
+    }
 
     /// <summary>Returns whether the server was just promoted, and its commits wait for a standby to connect.</summary>
     public static bool IsAwaitingFirstStandby(NodeView view) =>

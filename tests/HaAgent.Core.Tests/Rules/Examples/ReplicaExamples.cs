@@ -105,6 +105,15 @@ internal static class ReplicaExamples
             LockHolder().WithReservedTimeline().WithSyncStandbys(quorum: 1, "b", "c")
         ),
         Expect<Decision.Wait>(
+            ReasonId.PromotionAwaitsSyncKey,
+            "The lock holder is the only member left, and /sync still lists the others",
+            LockHolder()
+                .WithReservedTimeline()
+                .WithSyncStandbys(quorum: 1, "b", "c")
+                .WithCluster(c => c with { Members = c.Members.RemoveAll(member => member.Name != c.LeaderName) })
+                .WithState(s => s.With(new() { RegisteredSince = Given.Now - TimeSpan.FromMinutes(1) }))
+        ),
+        Expect<Decision.Wait>(
             ReasonId.LeaseTooShortToStart,
             "The lock holder's lease is too short for a promotion",
             LockHolder()
