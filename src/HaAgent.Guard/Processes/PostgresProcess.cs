@@ -77,7 +77,7 @@ public static class PostgresProcess
     /// Whether the process title starts with <c>postgres: </c>, as it does for every child of a postmaster. Returns
     /// false for a process that is blocked on disk I/O, because reading its title could hang.
     /// </summary>
-    private static bool HasChildTitle(int pid)
+    internal static bool HasChildTitle(int pid)
     {
         if (ProcFs.IsBlockedOnDisk(pid))
         {

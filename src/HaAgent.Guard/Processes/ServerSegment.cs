@@ -4,7 +4,8 @@ namespace HaAgent.Guard.Processes;
 
 /// <summary>
 /// The System V shared memory segment of a server that still has processes. It identifies the server if <c>/proc</c>
-/// denies access to their working directory, as it does for a process of another group.
+/// denies access to their working directory, as it does for a process of another group, or if its executable is not
+/// named <c>postgres</c>.
 /// </summary>
 /// <param name="Id">The ID of the segment.</param>
 /// <param name="CreatorPid">
@@ -43,12 +44,17 @@ public readonly record struct ServerSegment(int Id, int CreatorPid, (long Device
         return null;
     }
 
-    /// <summary>Whether a process whose working directory is unreadable belongs to this server.</summary>
+    /// <summary>Whether a process that <see cref="DirectoryMatch"/> cannot recognize belongs to this server.</summary>
     public bool Includes(int pid)
     {
-        if (CreatorPid == 0 || !ProcFs.IsRestricted(pid))
+        if (CreatorPid == 0)
         {
             return false;
+        }
+
+        if (!ProcFs.IsRestricted(pid))
+        {
+            return IsRenamedServer(pid);
         }
 
         if (ProcFs.IsHidden(pid))
@@ -70,7 +76,7 @@ public readonly record struct ServerSegment(int Id, int CreatorPid, (long Device
         var segment = new ServerSegment(Id: -1, pid, Directory: default);
         _ = Identify(segment.Id, status: default, ["/"u8.ToArray()], knownIdentity: default);
         _ = (segment.Includes(pid), segment.IsParentOfBackends(0), ProcFs.IsHidden(pid), ProcFs.IsFork(pid));
-        _ = (Libc.geteuid(), Libc.shmdt(0));
+        _ = (segment.RunsProgramOfCreator(pid), Libc.geteuid(), Libc.shmdt(0));
     }
 
     private static ServerSegment? Identify(
@@ -129,6 +135,18 @@ public readonly record struct ServerSegment(int Id, int CreatorPid, (long Device
         var isPostgres = *(int*)address == HeaderMagic;
         _ = Libc.shmdt(address);
         return isPostgres && namesDirectory;
+    }
+
+    /// <summary>After the death of the postmaster, only their titles tell its children from other programs.</summary>
+    private bool IsRenamedServer(int pid) =>
+        DirectoryMatch.GetWorkingDirectoryIdentity(pid) == Directory
+        && (RunsProgramOfCreator(pid) || PostgresProcess.HasChildTitle(pid));
+
+    private bool RunsProgramOfCreator(int pid)
+    {
+        var program = ProcFs.ReadLinkPath(CreatorPid, "exe"u8, stackalloc byte[Libc.PATH_MAX]);
+        return !program.IsEmpty
+            && program.SequenceEqual(ProcFs.ReadLinkPath(pid, "exe"u8, stackalloc byte[Libc.PATH_MAX]));
     }
 
     /// <summary>

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
@@ -5,7 +6,7 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Leases;
 
-/// <summary>Tests servers that an operator has started under another group, so that /proc denies access.</summary>
+/// <summary>Tests servers that /proc does not identify, such as those that run under another group.</summary>
 public class UnreadableServerTests : ClusterTestBase
 {
     private const string MountWithHidePid = """mount -t proc -o hidepid=2 proc /proc && exec "$@" """;
@@ -42,6 +43,26 @@ public class UnreadableServerTests : ClusterTestBase
     }
 
     [Fact]
+    public async Task GuardFencesServer_WhoseExecutableWasRenamed()
+    {
+        await PrepareAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
+        var node = Cluster.Nodes[0];
+        var executable = CopyServerExecutable(node);
+        var section = new JsonObject { ["bin_name"] = new JsonObject { ["postgres"] = executable } };
+        node.WriteConfiguration(node.Configuration with { LocalOverrides = new() { ["postgresql"] = section } });
+        node.Start();
+        await Cluster.WaitForLeaderAsync(node, LongTimeout);
+        await AssertWritableAsync(node.Name);
+
+        File.Move(executable, $"{executable}.old");
+        await node.KillAgentAsync();
+
+        await Eventually.HoldsAsync("the guard has stopped the server", LongTimeout, async () =>
+            (await Cluster.GetWritableNodesAsync()).Count == 0
+        );
+    }
+
+    [Fact]
     public async Task KeepsLeader_WhenOnlyTheSocketShowsTheServer()
     {
         var leader = await StartPausedAsync();
@@ -56,6 +77,18 @@ public class UnreadableServerTests : ClusterTestBase
             (await Cluster.GetWritableNodesAsync()).Count == 1
         );
         await AssertNoSplitBrainAsync();
+    }
+
+    /// <summary>The server finds its other files by their paths relative to the executable.</summary>
+    private static string CopyServerExecutable(TestNode node)
+    {
+        var (copy, directory) = (Path.Join(node.RootDirectory, "programs"), node.Configuration.BinDirectory);
+        Directory.CreateDirectory(Path.Join(copy, "bin"));
+        Directory.CreateSymbolicLink(Path.Join(copy, "lib"), Path.Join(directory, "../lib"));
+        Directory.CreateSymbolicLink(Path.Join(copy, "share"), Path.Join(directory, "../share"));
+        var executable = Path.Join(copy, "bin/postgres");
+        TestExecutable.Copy(Path.Join(directory, "postgres"), executable);
+        return executable;
     }
 
     private static async Task RestartUnderOtherGroupAsync(TestNode node, params string[] wrapper)

@@ -63,7 +63,7 @@ internal static class ProcScan
         (long, long) directoryIdentity = default
     ) =>
         DirectoryMatch.IsServerIn(pid, ToUtf8(directories), directoryIdentity)
-        || (ProcFs.IsRestricted(pid) && FindSegment(directories, directoryIdentity)?.Includes(pid) == true);
+        || FindSegment(directories, directoryIdentity)?.Includes(pid) == true;
 
     /// <inheritdoc cref="ServerSegment.Find"/>
     public static ServerSegment? FindSegment(IReadOnlyCollection<string> directories, (long, long) directoryIdentity) =>
