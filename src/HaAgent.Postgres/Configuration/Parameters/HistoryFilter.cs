@@ -18,7 +18,9 @@ internal static class HistoryFilter
 
     private const string Bypass = $"{Trap}test -e {BypassMarker} && exit 1; ";
     private const string SegmentTest = $"test -e pg_wal/archive_status/%f{AbandonedSuffix} && exit 1; ";
-    private const string Prefix = "case %f in *.history) exit 1;; esac; ";
+
+    /// <summary>A backup of a standby has the filter too, and its recovery without an agent needs the files.</summary>
+    private const string Prefix = "case %f in *.history) test -e recovery.signal || exit 1;; esac; ";
 
     /// <summary>Returns the command with the filter.</summary>
     public static string Add(string command) => Prefix + SegmentTest + Bypass + Remove(command);

@@ -3,6 +3,7 @@ using HaAgent.Model.Server;
 using HaAgent.Postgres.Configuration.Parameters;
 using HaAgent.Shared.Servers;
 using HaAgent.Testing;
+using HaAgent.Testing.Processes;
 using static HaAgent.Shared.Servers.TestServer;
 
 namespace HaAgent.Postgres.Tests.Wal.Archiving;
@@ -66,6 +67,20 @@ public class ArchiveBypassTests
         await a.RestartAgentAsync(() => File.WriteAllTextAsync(GetMarkerPath(a), "", Cancellation));
 
         await WaitUntilBypassHasEndedAsync(a);
+    }
+
+    [Theory]
+    [InlineData("standby.signal", 1)]
+    [InlineData("recovery.signal", 0)]
+    public async Task HidesHistoryFiles_ExceptInTheRecoveryOfABackup(string signalFile, int exitCode)
+    {
+        using var directory = TempDirectory.Create("filter");
+        await File.WriteAllTextAsync(directory.GetFilePath(signalFile), "", Cancellation);
+        var command = HistoryFilter.Add("true").Replace("%f", "00000002.history", StringComparison.Ordinal);
+
+        var result = await CommandRunner.RunAsync("/bin/sh", ["-c", $"cd {directory.Path}; {command}"], WaitTimeout);
+
+        Assert.Equal(exitCode, result.ExitCode);
     }
 
     private static async Task<TestServer> StartStandbyAsync(TestServer primary, string duringOutage)
