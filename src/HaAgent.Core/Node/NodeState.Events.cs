@@ -137,13 +137,7 @@ public sealed partial record NodeState
         {
             FailsafeRequestSent sent => this with { Failsafe = Failsafe.WithRequestSent(sent.At) },
             FailsafeResponsesReceived responses when !Failsafe.IsWaitingFor(responses) => this,
-            FailsafeResponsesReceived responses => this with
-            {
-                Failsafe = Failsafe.Apply(responses),
-                Leadership = responses.PromisedFor is { } duration
-                    ? Leadership.WithFailsafeAuthority(LeaseTimes.From(responses.SentAt, duration), responses.At)
-                    : Leadership,
-            },
+            FailsafeResponsesReceived responses => WithFailsafeResponses(responses),
             SlotPositionsReceived slots => this with { Failsafe = Failsafe.Apply(slots) },
             PromiseGiven given => this with { Failsafe = Failsafe.WithPromise(given.Promise) },
             FailsafeListWriteStarted => this with { Failsafe = Failsafe.WithListWriteStarted() },
@@ -212,5 +206,14 @@ public sealed partial record NodeState
                 Dcs = dcs,
             }
             : null;
+    }
+
+    private NodeState WithFailsafeResponses(FailsafeResponsesReceived responses)
+    {
+        var leadership = responses.PromisedFor is { } duration
+            ? Leadership.WithFailsafeAuthority(LeaseTimes.From(responses.SentAt, duration), responses.At)
+            : Leadership;
+        var isFencingPostponed = leadership.Authority != Leadership.Authority;
+        return this with { Failsafe = Failsafe.WithResponses(responses, isFencingPostponed), Leadership = leadership };
     }
 }

@@ -2,6 +2,7 @@ using HaAgent.Core.Rules.Failsafe;
 using HaAgent.Core.State.Failsafe;
 using HaAgent.Core.State.Lease;
 using HaAgent.Model.Values;
+using HaAgent.Runtime.Ports;
 using HaAgent.Shared.Nodes;
 
 namespace HaAgent.Runtime.Tests.Loop;
@@ -23,6 +24,22 @@ public class FailsafeLeaderTests
         Assert.True(node.StatusCache.Latest!.IsLeader(node.Time.Now));
         Assert.True(node.StatusCache.Latest.IsFailsafeActive);
         Assert.Equal("P05", node.StatusCache.Latest.RuleId);
+    }
+
+    [Theory]
+    [InlineData(60)]
+    [InlineData(100)]
+    [InlineData(300)]
+    public void KeepsPrimary_WhenPromisesAreMuchShorterThanTheLease(int ttlSeconds)
+    {
+        using var node = Leader($$"""{"ttl":{{ttlSeconds}},"failsafe_mode":true}""");
+        node.Members.Promises["b"] = node.Members.Promises["c"] = FailsafeResponse.PatroniMinimumTtl;
+        node.Dcs.NetworkState = NetworkState.CutOff;
+
+        node.Time.Run(TimeSpan.FromSeconds(3 * ttlSeconds));
+
+        Assert.Null(node.Server.StoppedAt);
+        Assert.InRange(node.Members.Requests.Count, 1, 3 * ttlSeconds);
     }
 
     [Theory]

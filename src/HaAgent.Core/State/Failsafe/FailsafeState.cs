@@ -13,8 +13,8 @@ namespace HaAgent.Core.State.Failsafe;
 public sealed record FailsafeState
 {
     /// <summary>
-    /// The delay after a failed round of failsafe requests. The delay is short, because a member that did not respond
-    /// may only be restarting its agent, which takes seconds.
+    /// The delay after a round of failsafe requests that has not postponed fencing. The delay is short, because a
+    /// member that did not respond may only be restarting its agent, which takes seconds.
     /// </summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
@@ -63,7 +63,7 @@ public sealed record FailsafeState
     private ImmutableSortedDictionary<string, string>? LastList { get; init; }
 
     /// <summary>Whether at least one member did not acknowledge the last failsafe request.</summary>
-    internal bool HasLastRequestFailed => NextRequestAt != default;
+    internal bool HasLastRequestFailed { get; private init; }
 
     internal FailsafeState WithRequestSent(Instant at) => this with { RequestSentAt = at };
 
@@ -72,11 +72,12 @@ public sealed record FailsafeState
     /// </summary>
     internal bool IsWaitingFor(FailsafeResponsesReceived responses) => RequestSentAt == responses.SentAt;
 
-    internal FailsafeState Apply(FailsafeResponsesReceived responses) =>
+    internal FailsafeState WithResponses(FailsafeResponsesReceived responses, bool isFencingPostponed) =>
         this with
         {
             RequestSentAt = null,
-            NextRequestAt = responses.PromisedFor is null ? responses.At + RetryDelay : default,
+            NextRequestAt = isFencingPostponed ? default : responses.At + RetryDelay,
+            HasLastRequestFailed = responses.PromisedFor is null,
         };
 
     internal FailsafeState Apply(SlotPositionsReceived slots) =>

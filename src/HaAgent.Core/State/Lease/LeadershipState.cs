@@ -256,8 +256,11 @@ public sealed record LeadershipState
     /// Extends write authority after all members have acknowledged a failsafe request. An expired authority is not
     /// revived.
     /// </summary>
+    /// <remarks>
+    /// A promise that is much shorter than the lease, such as Patroni's, postpones fencing although it ends earlier.
+    /// </remarks>
     internal LeadershipState WithFailsafeAuthority(LeaseTimes times, Instant at) =>
-        HasConfirmedAuthority && !Authority.HasExpired(at) && times.LeaseEnd > Authority.Until
+        HasConfirmedAuthority && !Authority.HasExpired(at) && times.FenceAt > Authority.FenceAt
             ? this with
             {
                 Authority = new WriteAuthority.FailsafePromises(times),
