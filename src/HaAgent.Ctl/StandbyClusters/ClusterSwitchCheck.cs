@@ -1,4 +1,6 @@
+using HaAgent.Ctl.Members;
 using HaAgent.Diagnostics.Explanations;
+using HaAgent.Diagnostics.Members;
 using HaAgent.Model.Diagnosis;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
@@ -175,9 +177,26 @@ internal sealed class ClusterSwitchCheck(SwitchSide source, SwitchSide target)
                 $"{target.Name} cannot query the primary of {source.Name}: {reply.Describe()}."
             );
             FailIf(target.Leader.Answer is not { IsStreaming: true }, $"{target.Name} is not streaming.");
+            CheckAddressOfSource();
         }
 
         _checks.Add(CheckPosition());
+    }
+
+    /// <summary>This is only a warning, because a host name may lead to the member under another address.</summary>
+    private void CheckAddressOfSource()
+    {
+        var modes = ClusterConfig.From(source.Cluster).Modes;
+        var host = new ListedMember(source.Cluster.LeaderMember!, source.Cluster, modes).Address?.Host;
+        if (host is not null && target.Standby?.Address.Contains(host, StringComparison.OrdinalIgnoreCase) == false)
+        {
+            _checks.Add(
+                new(
+                    DryRunStatus.Warning,
+                    $"standby_cluster.host of {target.Name} does not list {host}. A proxy may withhold the last WAL, and leave both clusters read-only."
+                )
+            );
+        }
     }
 
     private DryRunCheck CheckPosition()

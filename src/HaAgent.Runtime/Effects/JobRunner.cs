@@ -165,9 +165,15 @@ internal sealed class JobRunner(
                     await scripts.RunAsync("pre_promote", script.Command, script.Timeout, cancellationToken)
                 );
             case JobSpec.ReceiveRemainingWal receive:
-                return await new SourceCatchUp(postgres, loop.Clock).ReceiveAsync(receive.Remote, cancellationToken);
+                return await new SourceCatchUp(postgres, loop.Clock, mustReachAllHosts: false).ReceiveAsync(
+                    receive.Remote,
+                    cancellationToken
+                );
             case JobSpec.CheckPromotion check:
-                return await new SourceCatchUp(postgres, loop.Clock).ReceiveAsync(check.Source, cancellationToken);
+                return await new SourceCatchUp(postgres, loop.Clock, check.MustReachAllHosts).ReceiveAsync(
+                    check.Source,
+                    cancellationToken
+                );
             case JobSpec.Promote promote:
                 return TryArmGuard(spec)
                     ? await Promotion.PromoteAsync(promote, cancellationToken)

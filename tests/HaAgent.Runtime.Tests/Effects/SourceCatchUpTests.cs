@@ -18,7 +18,6 @@ public class SourceCatchUpTests
     [Theory]
     [InlineData(Standby)]
     [InlineData(Stopped)]
-    [InlineData(Standby, Unreachable)]
     [InlineData(Stopped, Stopped)]
     [InlineData]
     public void SucceedsAtOnce_WhenWalEndsWithShutdownCheckpoint(params RemoteServerState[] hosts) =>
@@ -32,6 +31,7 @@ public class SourceCatchUpTests
     [InlineData("cannot be queried", 10, true, Unreachable)]
     [InlineData("cannot be queried", 10, true, Stopped, Unreachable)]
     [InlineData("cannot be queried", 10, true, Standby, Rejected)]
+    [InlineData("cannot be queried", 10, true, Standby, Unreachable)]
     [InlineData("has no host to query", 0, false)]
     public void Fails_WhenLossCannotBeRuledOut(
         string reason,
@@ -45,6 +45,13 @@ public class SourceCatchUpTests
         Assert.Contains(reason, Assert.IsType<JobResult.Failed>(result).Detail, StringComparison.Ordinal);
         Assert.Equal(expectedSeconds, seconds);
     }
+
+    [Fact]
+    public void IgnoresUnreachableHost_WhenSourceIsKnownToBeDemoted() =>
+        Assert.Equal(
+            (new JobResult.Done(), 0),
+            Receive(() => CreateSurvey(endsWithShutdown: true, Unreachable), mustReachAllHosts: false)
+        );
 
     [Fact]
     public void ReportsMissingBytes_WhenTransferStalls()
@@ -80,14 +87,14 @@ public class SourceCatchUpTests
             endsWithShutdown
         );
 
-    private static (JobResult Result, int Seconds) Receive(Func<SourceSurvey> survey)
+    private static (JobResult Result, int Seconds) Receive(Func<SourceSurvey> survey, bool mustReachAllHosts = true)
     {
         using var time = new VirtualClock();
         var startedAt = time.Now;
         (JobResult, int)? outcome = null;
         time.Run(TimeSpan.FromMinutes(1), async () =>
         {
-            var catchUp = new SourceCatchUp(new FakeRunningPrimary(time) { Survey = survey }, time);
+            var catchUp = new SourceCatchUp(new FakeRunningPrimary(time) { Survey = survey }, time, mustReachAllHosts);
             var result = await catchUp.ReceiveAsync(Source, CancellationToken.None);
             outcome = (result, (int)(time.Now - startedAt).TotalSeconds);
         });

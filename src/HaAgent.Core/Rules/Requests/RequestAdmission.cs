@@ -66,7 +66,10 @@ internal static class RequestAdmission
 
             // Only a standby leader admits this request, so there is a remote primary.
             OperatorRequest.CheckPromotion => new RequestPlan.Run(
-                new JobSpec.CheckPromotion(view.GetRemotePrimary()!),
+                new JobSpec.CheckPromotion(
+                    view.GetRemotePrimary()!,
+                    MustReachAllHosts: !view.Settings.HasClusterSwitch
+                ),
                 PromotionCheck.ToResponse
             ),
             _ => null,

@@ -161,7 +161,10 @@ public abstract record JobSpec
     /// Checks whether promoting this standby cluster would lose commits. Works like <see cref="ReceiveRemainingWal"/>,
     /// but runs at an operator's request, before <c>standby_cluster</c> is removed.
     /// </summary>
-    public sealed record CheckPromotion(Upstream Source) : JobSpec
+    /// <param name="MustReachAllHosts">
+    /// False in a switch between clusters, which reads from the source's DCS that no primary is left.
+    /// </param>
+    public sealed record CheckPromotion(Upstream Source, bool MustReachAllHosts) : JobSpec
     {
         public override string Label => $"checking for missing commits of {Source.Name}";
     }
