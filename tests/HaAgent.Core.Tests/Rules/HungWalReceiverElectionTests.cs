@@ -40,7 +40,7 @@ public class HungWalReceiverElectionTests
 
     [Theory]
     [InlineData(RemoteServerState.Standby, ReplicationState.Streaming, ReasonId.AcquiringAsBestCandidate)]
-    [InlineData(RemoteServerState.Stopped, ReplicationState.Streaming, ReasonId.StillReceivingWal)]
+    [InlineData(RemoteServerState.Stopped, ReplicationState.Streaming, ReasonId.PrimaryMayBeRunning)]
     [InlineData(RemoteServerState.Rejected, ReplicationState.None, ReasonId.PrimaryMayBeRunning)]
     [InlineData(RemoteServerState.Unreachable, ReplicationState.None, ReasonId.PrimaryMayBeRunning)]
     public void UsesResponseOfServer_WhenPeerAppearsToStream(

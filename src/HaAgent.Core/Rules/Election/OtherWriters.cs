@@ -27,8 +27,8 @@ internal static class OtherWriters
     public static bool Overrides(WriterCheck check, WriterEvidence evidence, bool isLeader) =>
         check switch
         {
-            // The operator can know more about a server that this node neither reaches nor streams from.
-            WriterCheck.ManualFailover => evidence >= OtherReplicaConnected,
+            // The operator can know more about a server that this node neither reaches nor receives WAL from.
+            WriterCheck.ManualFailover => evidence >= AnyReplicaConnected,
 
             // The leader has seen its server shut down. Its last WAL has only just arrived.
             WriterCheck.Switchover => evidence >= WalArrives,
@@ -179,6 +179,9 @@ internal static class OtherWriters
         // A running agent that does not know of the revocation of its lease would start its server again.
         var leaseEnd = view.State.Dcs.Loss?.RevokedLeaseEnd;
         var staysStopped = isAgentDown && server == RemoteServerState.Stopped;
+
+        // A firewall that rejects packets leaves the connection to a dead server open until wal_receiver_timeout.
+        var isConnected = isHostUp && IsThisReplicaConnected(view, name, server);
         var evidence = server switch
         {
             RemoteServerState.Standby => InRecovery,
@@ -188,9 +191,9 @@ internal static class OtherWriters
             _ when !isStopped && IsReceivingWal(view) => WalArrives,
             null when address.ConnUrl is not null && MustAwaitQuery(view, name, isAgentDown) => NotPolled,
             _ when isStopped => Stopped,
-            _ when isHostUp && IsThisReplicaConnected(view, name, server) => ThisReplicaConnected,
+            _ when isConnected && server != RemoteServerState.Stopped => ThisReplicaConnected,
             _ when view.At < leaseEnd && !staysStopped => LeaseEndedEarly,
-            _ when isHostUp && IsOtherReplicaConnected(view, name, server) => OtherReplicaConnected,
+            _ when isConnected || (isHostUp && IsOtherReplicaConnected(view, name, server)) => AnyReplicaConnected,
             RemoteServerState.Stopped => Stopped,
             _ => view.IsPaused() && view.IsLeaderless() ? NotFencedInPause : NoLease,
         };

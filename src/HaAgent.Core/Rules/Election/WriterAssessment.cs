@@ -22,7 +22,7 @@ internal enum WriterEvidence
     NotPolled,
     ThisReplicaConnected,
     LeaseEndedEarly,
-    OtherReplicaConnected,
+    AnyReplicaConnected,
     NotFencedInPause,
 
     // The member cannot write.

@@ -40,7 +40,7 @@ public class OtherWritersTests
         WriterCheck[] expected = evidence switch
         {
             InRecovery or Stopped or NoLease => [],
-            OtherReplicaConnected or NotFencedInPause => [WriterCheck.Election],
+            AnyReplicaConnected or NotFencedInPause => [WriterCheck.Election],
             WalArrives or NotPolled or ThisReplicaConnected or LeaseEndedEarly =>
             [
                 WriterCheck.Election,
@@ -57,6 +57,15 @@ public class OtherWritersTests
         IEnumerable<WriterCheck> FindPrevented(NodeName leader) =>
             Enum.GetValues<WriterCheck>()
                 .Where(check => OtherWriters.FindObstacle(Create(evidence), check, leader) is not null);
+    }
+
+    [Fact]
+    public void AllowsOnlyManualFailover_WhenIdleUpstreamRefusesConnections()
+    {
+        NodeView view = Create(ThisReplicaConnected).WithPeerServer("a", RemoteServerState.Stopped);
+
+        Assert.NotNull(OtherWriters.FindObstacle(view, WriterCheck.Election));
+        Assert.Null(OtherWriters.FindObstacle(view, WriterCheck.ManualFailover));
     }
 
     [Fact]
@@ -185,7 +194,7 @@ public class OtherWritersTests
             ThisReplicaConnected => Candidate(server: RemoteServerState.Rejected)
                 .WithState(s => s.With(new() { AppliedConfiguration = FollowingA })),
             LeaseEndedEarly => Candidate().WithLeaderLost(early: true),
-            OtherReplicaConnected => Candidate(PeerFailure.Refused)
+            AnyReplicaConnected => Candidate(PeerFailure.Refused)
                 .WithPeer("c", Given.DefaultLsn.Value, change: peer => peer with { IsStreaming = true }),
             NotFencedInPause => Candidate().Paused(),
             InRecovery => Candidate(server: RemoteServerState.Standby),
