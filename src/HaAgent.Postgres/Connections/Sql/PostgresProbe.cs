@@ -39,13 +39,33 @@ internal sealed class PostgresProbe(
     /// </summary>
     public bool HasFailedToConnect { get; private set; }
 
-    /// <summary>Probes the server.</summary>
+    /// <summary>Probes the server. A session that the server has closed since the last probe is replaced.</summary>
     /// <param name="pidFile">The PID file, which contains the server's address.</param>
     /// <param name="process">
     /// Identifies the server process. If it differs from that of the previous call, the probe reconnects.
     /// </param>
     /// <returns>The reading and <c>server_version_num</c>. The version is 0 if the query failed.</returns>
     public async Task<(SqlReading Reading, int Version)> ProbeAsync(
+        PostmasterPidFile? pidFile,
+        object process,
+        Instant deadline
+    )
+    {
+        var wasConnected = _session is { Command: not null };
+        var result = await ProbeOnceAsync(pidFile, process, deadline);
+        var hasLostSession = wasConnected && _session is null && result.Reading is SqlReading.Unknown;
+        return hasLostSession && Instant.Now(clock) < deadline
+            ? await ProbeOnceAsync(pidFile, process, deadline)
+            : result;
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        Abandon();
+        return ValueTask.CompletedTask;
+    }
+
+    private async Task<(SqlReading Reading, int Version)> ProbeOnceAsync(
         PostmasterPidFile? pidFile,
         object process,
         Instant deadline
@@ -93,12 +113,6 @@ internal sealed class PostgresProbe(
             Abandon(session, probeTask);
             return (new SqlReading.Unknown($"the probe timed out after {remaining.TotalSeconds:0.0} s"), 0);
         }
-    }
-
-    public ValueTask DisposeAsync()
-    {
-        Abandon();
-        return ValueTask.CompletedTask;
     }
 
     private async Task<(SqlReading Reading, int Version)> ProbeAsync(

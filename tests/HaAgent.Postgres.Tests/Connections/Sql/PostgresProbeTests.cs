@@ -1,5 +1,6 @@
 using HaAgent.Model.Server;
 using HaAgent.Platform.Linux;
+using HaAgent.Postgres.Connections.Sql;
 using HaAgent.Postgres.Server.Control;
 using HaAgent.Shared.Servers;
 using HaAgent.Testing;
@@ -59,6 +60,25 @@ public class PostgresProbeTests
         Assert.IsType<SqlReading.Answered>(
             (await probe.ProbeAsync(pidFile, process: a, TestServer.DeadlineIn(30))).Reading
         );
+    }
+
+    [Fact]
+    public async Task Answers_WhenItsSessionWasTerminated()
+    {
+        const string Sessions =
+            "FROM pg_stat_activity WHERE application_name = '" + PostgresConnections.ProbeApplicationName + "'";
+        await using var a = await TestServer.StartPrimaryAsync();
+        await using var probe = a.CreateProbe();
+        var pidFile = PostmasterPidFile.TryRead(a.Options.DataDirectory);
+        await probe.ProbeAsync(pidFile, process: a, TestServer.DeadlineIn(30));
+        var pids = await a.QueryAsync($"SELECT string_agg(pid::text, ',') {Sessions}");
+        await Eventually.HoldsAsync("the sessions have ended", TestServer.WaitTimeout, async () =>
+            await a.QueryAsync($"SELECT count(pg_terminate_backend(pid)) {Sessions} AND pid IN ({pids})") == "0"
+        );
+
+        var (reading, _) = await probe.ProbeAsync(pidFile, process: a, TestServer.DeadlineIn(30));
+
+        Assert.IsType<SqlReading.Answered>(reading);
     }
 
     private static async Task<object?> QueryAsync(NpgsqlConnection connection, string sql)
