@@ -183,7 +183,7 @@ internal static class Program
             BoottimeTimeProvider.Instance,
             CancellationToken.None
         );
-        if (problems is [{ } first, ..])
+        if (problems is [{ } first, ..] && !PostgresPreflight.CanAdoptServer(options.Postgres, options.Bootstrap.Dcs))
         {
             throw first;
         }
@@ -194,6 +194,6 @@ internal static class Program
             Environment.SetEnvironmentVariable(variable, null);
         }
 
-        return (options, notices);
+        return (options, [.. notices, .. problems.Select(problem => problem.Message)]);
     }
 }

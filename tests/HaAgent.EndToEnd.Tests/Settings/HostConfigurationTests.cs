@@ -5,7 +5,7 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.Settings;
 
-/// <summary>Tests a bind-mounted <c>pg_hba.conf</c>, and the password file on a Unix socket.</summary>
+/// <summary>Tests files, mounts and permissions that differ from those of a new host.</summary>
 public class HostConfigurationTests : ClusterTestBase
 {
     [Fact]
@@ -47,6 +47,21 @@ public class HostConfigurationTests : ClusterTestBase
         await Eventually.HoldsAsync("the agent is logged in through the socket", ShortTimeout, async () =>
             await node.QueryAsync("SELECT count(*) FROM pg_stat_activity WHERE client_port = -1") != "0"
         );
+    }
+
+    [Fact]
+    public async Task AdoptsARunningPrimary_ThatItCouldNotStart()
+    {
+        var node = await StartAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
+        var postmaster = node.FindPostmasterPid();
+        File.SetUnixFileMode(node.DataDirectory, File.GetUnixFileMode(node.DataDirectory) | UnixFileMode.OtherExecute);
+
+        await node.KillAgentAsync();
+        node.Start();
+
+        await Cluster.WaitForLeaderAsync(node, LongTimeout);
+        Assert.Equal(postmaster, node.FindPostmasterPid());
+        Assert.NotEqual(0, CountLogLines(node, "which PostgreSQL refuses"));
     }
 
     private static void Configure(TestNode node, JsonObject section) =>

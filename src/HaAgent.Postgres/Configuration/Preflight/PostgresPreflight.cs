@@ -55,6 +55,13 @@ public static class PostgresPreflight
         return problems;
     }
 
+    /// <summary>Returns whether the agent can manage a running server despite the problems that were found.</summary>
+    /// <remarks>If the agent exited instead, the lease guard would stop a healthy primary.</remarks>
+    public static bool CanAdoptServer(PostgresOptions options, JsonObject dynamicConfig) =>
+        UnixFileSystem.CurrentUserId != 0
+        && LayoutCheck.IsServerRunning(options)
+        && LayoutCheck.FindProblemAsException(options, dynamicConfig) is null;
+
     /// <summary>Adds a problem of a setting, unless <paramref name="remedy"/> is null.</summary>
     private static void Add(this List<ConfigurationException> problems, string setting, string value, string? remedy)
     {
