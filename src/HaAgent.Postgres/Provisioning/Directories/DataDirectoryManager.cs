@@ -288,17 +288,29 @@ internal sealed class DataDirectoryManager(ServerStorage context)
         }
     }
 
-    /// <summary>Returns whether a server has run in the directory that the creation marker calls incomplete.</summary>
+    /// <summary>
+    /// Returns whether the directory that the creation marker calls incomplete is older than the creation, or a server
+    /// has run in it.
+    /// </summary>
     /// <remarks>
     /// The marker is outside the directory, so it remains if an operator mounts or copies other data there. Only a
     /// postmaster writes <c>postmaster.opts</c>, and backup tools omit that file.
     /// </remarks>
     private bool MayHoldClientData() =>
         context.CreationMarker.ServerHasAcceptedConnections
+        || IsOlderThanCreation()
         || (
             _reader.Read() is DataDirectory.Initialized { HasBackupLabel: false } or DataDirectory.Unreadable
             && UnixFileSystem.Exists(Path.Combine(context.DataDirectory, "postmaster.opts"))
         );
+
+    private bool IsOlderThanCreation()
+    {
+        // File times come from a coarse clock, which can be in the previous second.
+        const int ToleranceSeconds = 1;
+        var controlFile = Path.Combine(context.DataDirectory, PgControlFile.RelativePath);
+        return UnixFileSystem.GetBirthUnixSeconds(controlFile) + ToleranceSeconds < context.CreationMarker.StartedAt;
+    }
 
     /// <summary>
     /// Returns an error message if a tablespace directory contains files that do not belong to this server, such as

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Model.Server;
+using HaAgent.Platform.FileSystem;
 using HaAgent.Postgres.Configuration.Preflight;
 using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Shared.Servers;
@@ -116,6 +117,21 @@ public class DataDirectoryCreationTests
         await a.StopAsync();
 
         TestServer.AssertSucceeded(await a.Server.InitializeAsync(TestServer.Cancellation)); // Bootstrap again.
+
+        Assert.True(File.Exists(Path.Combine(a.Options.DataDirectory + ".failed", "PG_VERSION")));
+    }
+
+    [Fact]
+    public async Task MovesDataAside_WhenItIsOlderThanTheInterruptedCreation()
+    {
+        await using var a = await TestServer.OpenAsync();
+        TestServer.AssertSucceeded(await a.Server.InitializeAsync(TestServer.Cancellation));
+        var controlFile = Path.Combine(a.Options.DataDirectory, "global", "pg_control");
+        Assert.SkipWhen(UnixFileSystem.GetBirthUnixSeconds(controlFile) is null, "The file system has no birth times.");
+        var later = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeSeconds();
+        new SidecarFile(a.Options, "creating").Write(FormattableString.Invariant($"basebackup\n{later}\n"));
+
+        TestServer.AssertSucceeded(await a.Server.InitializeAsync(TestServer.Cancellation));
 
         Assert.True(File.Exists(Path.Combine(a.Options.DataDirectory + ".failed", "PG_VERSION")));
     }
