@@ -278,7 +278,7 @@ internal sealed class DataExchange(ServerStorage context, long generation)
         var directories = ListServerEntries(Live)
             .Append(Path.Join(Live, Global))
             .Where(path => new DirectoryInfo(path) is { Exists: true, LinkTarget: null });
-        if (directories.FirstOrDefault(IsMountPoint) is { } mounted)
+        if (directories.SelectMany(FindMountPoints).FirstOrDefault() is { } mounted)
         {
             throw new StepFailedException(
                 $"{mounted} is a mount point, so it cannot be replaced; move its files to the volume of the data directory"
@@ -458,6 +458,15 @@ internal sealed class DataExchange(ServerStorage context, long generation)
         var sibling = location + SiblingSuffix;
         var isTaken = Path.Exists(sibling) && !PrivateDirectory.IsOwn(sibling);
         return canBeOutside && !isTaken && !Directory.Exists(inner) ? sibling : inner;
+    }
+
+    /// <summary>Returns the mount points at or below a directory. They would move away with the old data.</summary>
+    private static IEnumerable<string> FindMountPoints(string directory)
+    {
+        var prefix = $"{UnixFileSystem.GetRealPath(directory) ?? directory}/";
+        return IsMountPoint(directory)
+            ? [directory]
+            : Environment.GetLogicalDrives().Where(mount => mount.StartsWith(prefix, StringComparison.Ordinal));
     }
 
     private static bool IsMountPoint(string path) =>
