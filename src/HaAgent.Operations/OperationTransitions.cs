@@ -182,6 +182,7 @@ public static class OperationTransitions
             ? record with
             {
                 BackupError = error,
+                HasSucceeded = error is null ? true : record.HasSucceeded,
             }
             : record with
             {

@@ -18,7 +18,8 @@ public sealed class LocalOperations
 
     internal LocalOperations(ServerStorage context, JsonObject settings) => (_context, _settings) = (context, settings);
 
-    public IStepTools OpenTools(ClusterOperation operation) => new LocalStepTools(_context, _settings, operation);
+    public IStepTools OpenTools(ClusterOperation operation, OperationRecords? records = null) =>
+        new LocalStepTools(_context, _settings, operation, records);
 
     /// <inheritdoc cref="StepLogs.Read"/>
     public string? ReadOutput(long id) => new StepLogs(_context).Read(id);

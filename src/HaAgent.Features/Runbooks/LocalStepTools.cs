@@ -4,6 +4,7 @@ using HaAgent.Features.Runbooks.Backup;
 using HaAgent.Features.Runbooks.Cutover;
 using HaAgent.Features.Runbooks.Restore;
 using HaAgent.Features.Runbooks.Upgrade;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
 using HaAgent.Postgres.Connections.Sql;
@@ -12,12 +13,16 @@ using Npgsql;
 
 namespace HaAgent.Features.Runbooks;
 
-internal sealed class LocalStepTools(ServerStorage context, JsonObject settings, ClusterOperation operation)
-    : IStepTools
+internal sealed class LocalStepTools(
+    ServerStorage context,
+    JsonObject settings,
+    ClusterOperation operation,
+    OperationRecords? records
+) : IStepTools
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
-    private readonly BackupTool _tool = new(context, settings);
+    private readonly BackupTool _tool = new(context, settings) { Records = records };
     private readonly NewPrograms _programs = new(context, operation.Request.Version);
 
     public IServerRestarts Restarts => new ServerRestarts(context);

@@ -67,13 +67,15 @@ internal sealed class OperationService : BackgroundService, IOperationHost
     /// <summary>The local configuration as of the last reload.</summary>
     private AgentOptions Options => _checks.Options;
 
-    public BackupTool Backups => new(_postgres.Storage, Options.Local.Root);
+    private OperationRecords? Records => _member.Statuses.Latest?.LastCluster?.Operations;
+
+    public BackupTool Backups => new(_postgres.Storage, Options.Local.Root) { Records = Records };
 
     public LocalOperations Local => new(_postgres.Storage, Options.Local.Root);
 
     public bool TrustsDcs => CommandPolicy.Read(Options.Local.Root).AllowsFromDcs;
 
-    public IStepTools OpenTools(ClusterOperation operation) => Local.OpenTools(operation);
+    public IStepTools OpenTools(ClusterOperation operation) => Local.OpenTools(operation, Records);
 
     public bool IsApproved(ClusterOperation operation) => TrustsDcs || IsApprovedDirectly(operation);
 

@@ -32,6 +32,9 @@ public sealed record BackupRecord(
     /// <summary>Why the last scheduled restore test could not begin, without secrets; otherwise null.</summary>
     public string? VerifyObstacle { get; init; }
 
+    /// <summary>True once any backup of this cluster has succeeded; otherwise null.</summary>
+    public bool? HasSucceeded { get; init; }
+
     public override bool IsSupported() => base.IsSupported() && Last?.Slot != OperationSlot.Runbook;
 }
 

@@ -1,4 +1,6 @@
+using HaAgent.Features.Health.Server;
 using HaAgent.Model.Operations;
+using HaAgent.Postgres.Connections.Sql;
 using HaAgent.Postgres.Server.Monitoring;
 
 namespace HaAgent.Features.Runbooks.Backup;
@@ -6,11 +8,6 @@ namespace HaAgent.Features.Runbooks.Backup;
 /// <summary>Observes whether the primary's WAL reaches the archive. See <c>IBackups</c> for the contract.</summary>
 internal sealed class ArchiveCheck(ServerClient context, BackupTool tool)
 {
-    private const string IsConfigured = """
-        SELECT current_setting('archive_mode') <> 'off'
-           AND concat(current_setting('archive_command'), current_setting('archive_library', true)) <> ''
-        """;
-
     /// <summary>How long the archiver may make no progress.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(70);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
@@ -20,7 +17,7 @@ internal sealed class ArchiveCheck(ServerClient context, BackupTool tool)
         const string Query =
             "SELECT last_archived_time > coalesce(last_failed_time, '-infinity') FROM pg_stat_archiver";
         await using var session = await context.ConnectAsync(Timeout, cancellationToken);
-        return await session.QueryAsync(Query) is [[true]];
+        return await IsConfiguredAsync(session) && await session.QueryAsync(Query) is [[true]];
     }
 
     public async Task<bool> ArchiveAsync(string restorePoint, CancellationToken cancellationToken)
@@ -34,7 +31,7 @@ internal sealed class ArchiveCheck(ServerClient context, BackupTool tool)
         var file =
             $"{(await session.QueryAsync("SELECT pg_walfile_name(pg_create_restore_point($1))", restorePoint))[0][0]}";
         await session.ExecuteAsync("SELECT pg_switch_wal()::text");
-        if (context.Configuration.IsArchivingSuspended || await session.QueryAsync(IsConfigured) is not [[true]])
+        if (context.Configuration.IsArchivingSuspended || !await IsConfiguredAsync(session))
         {
             return false;
         }
@@ -59,6 +56,17 @@ internal sealed class ArchiveCheck(ServerClient context, BackupTool tool)
 
         await ReadBackAsync(file, cancellationToken);
         return true;
+    }
+
+    /// <summary>A placeholder such as <c>/bin/true</c> succeeds without archiving anything.</summary>
+    private static async Task<bool> IsConfiguredAsync(SqlSession session)
+    {
+        const string Query = """
+            SELECT current_setting('archive_command'), current_setting('archive_library', true) <> ''
+             WHERE current_setting('archive_mode') <> 'off'
+            """;
+        return await session.QueryAsync(Query) is [[var command, var hasLibrary]]
+            && (hasLibrary is true || StorageChecks.ArchivesWal((string?)command));
     }
 
     /// <summary>pgBackRest reports success for the WAL that it drops when its queue is full.</summary>

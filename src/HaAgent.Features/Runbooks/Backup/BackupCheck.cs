@@ -10,7 +10,7 @@ using HaAgent.Runtime.Status;
 
 namespace HaAgent.Features.Runbooks.Backup;
 
-/// <summary>On the leader, judges the last backup in the repository, and the last restore test.</summary>
+/// <summary>Judges the last backup and the last restore test on the leader, and the access to them elsewhere.</summary>
 internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres, TimeProvider clock)
 {
     /// <summary>A check must end within 7 s. The judgment of a large repository continues in the background.</summary>
@@ -29,7 +29,10 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
 
     public async Task<IEnumerable<Finding>> RunAsync(CheckContext check)
     {
-        var tool = new BackupTool(postgres, check.Options.Local.Root);
+        var tool = new BackupTool(postgres, check.Options.Local.Root)
+        {
+            Records = check.Status.LastCluster?.Operations,
+        };
         if (!check.IsLeader || !tool.CanList)
         {
             _latest = null;
@@ -41,7 +44,7 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
                 ),
                 FindingCatalog.BackupUnusable.Ok("not checked: the continuity of the WAL archive"),
             ];
-            return check.IsLeader ? facts : [];
+            return check.IsLeader ? facts : await CheckReplicaAsync(tool, check);
         }
 
         try
@@ -81,6 +84,32 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
                 metrics.WriteGauge(metric, help, seconds);
             }
         }
+    }
+
+    /// <summary>A replica needs the repository for a restore, and for its archive after a promotion.</summary>
+    private static async Task<Finding[]> CheckReplicaAsync(BackupTool tool, CheckContext check)
+    {
+        if (check.Status.Settings.Tags.NoFailover || !tool.UsesPgBackRest || !tool.HasHadBackup)
+        {
+            return [];
+        }
+
+        try
+        {
+            return await tool.IsStanzaMissingAsync(CancellationToken.None) ? [Report(evidence: null)] : [];
+        }
+        catch (StepFailedException e)
+        {
+            return [Report(e.Message)];
+        }
+
+        static Finding Report(string? evidence) =>
+            FindingCatalog.BackupUnusable.Warning(
+                "the member does not see the cluster's backups",
+                evidence,
+                "Mount the repository on this host, or correct its pgBackRest configuration.",
+                command: null
+            );
     }
 
     private async Task<List<BackupVerdict>> JudgeAsync(BackupTool tool)

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
@@ -29,6 +30,15 @@ public sealed partial class BackupTool : IBackups
     /// <summary>The first version of pgBackRest that can send a backup to a repository host.</summary>
     private static readonly Version RemoteBackupVersion = new(2, 55);
 
+    private static readonly string[] RetentionOptions =
+    [
+        "retention-full",
+        "retention-full-type",
+        "retention-diff",
+        "retention-archive",
+        "retention-archive-type",
+    ];
+
     private readonly ServerClient _context;
     private readonly JsonObject _settings;
 
@@ -47,6 +57,11 @@ public sealed partial class BackupTool : IBackups
 
     /// <summary>The cluster whose backups are listed; null for that of the data directory.</summary>
     internal string? SystemIdentifier { get; set; }
+
+    /// <summary>What the DCS has recorded about earlier backups and upgrades; null if it has not been read.</summary>
+    internal OperationRecords? Records { get; init; }
+
+    internal bool HasHadBackup => Records?.Backups is { HasSucceeded: true } or { VerifiedAt: not null };
 
     private bool IsSuspended => _context.Configuration.IsArchivingSuspended;
 
@@ -69,12 +84,15 @@ public sealed partial class BackupTool : IBackups
         );
         var backups = custom is null
             ? ParseInfo(output)
-            : JsonInput.Deserialize(output, OperationJson.Default.BackupInfoArray);
+            : JsonInput.Deserialize(output, OperationJson.Default.BackupInfoArray)?.Where(IsAfterLastUpgrade);
         return backups?.OrderBy(backup => backup.FinishedAt).ToArray()
             ?? throw new StepFailedException(
                 "the backup repository cannot be listed",
                 PrintableText.Excerpt(output, 1000)
             );
+
+        bool IsAfterLastUpgrade(BackupInfo backup) =>
+            Records?.State.Generation?.UpgradedAt is not { } upgradedAt || backup.FinishedAt >= upgradedAt;
     }
 
     /// <summary>Like <see cref="ListAsync"/>, with <see cref="BackupInfo.Status"/>.</summary>
@@ -262,12 +280,29 @@ public sealed partial class BackupTool : IBackups
             return false;
         }
 
-        // A retention that is set for the backup command alone could not be applied later.
-        var retention = await ReadAsync(["help", "expire", "repo-retention-full"], cancellationToken);
-        var isAutomatic = await ReadAsync(["help", "backup", "expire-auto"], cancellationToken);
-        var ofArchive = await ReadAsync(["help", "expire", "repo-retention-archive"], cancellationToken);
-        var retainsOne = GetCurrentValue(retention) == "1" || GetCurrentValue(ofArchive) == "1";
-        return retainsOne && GetCurrentValue(isAutomatic) != "false";
+        var retainsOne =
+            await ReadOptionAsync("backup", "repo-retention-full", cancellationToken) == "1"
+            || await ReadOptionAsync("backup", "repo-retention-archive", cancellationToken) == "1";
+        return retainsOne && await ReadOptionAsync("backup", "expire-auto", cancellationToken) != "false";
+    }
+
+    private async Task<string> ReadOptionAsync(string command, string option, CancellationToken cancellationToken) =>
+        GetCurrentValue(await ReadAsync(["help", command, option], cancellationToken));
+
+    /// <summary>Returns the options that give <c>expire</c> a retention which is set only for <c>backup</c>.</summary>
+    private async Task<List<string>> GetBackupRetentionAsync(CancellationToken cancellationToken)
+    {
+        var options = new List<string>();
+        foreach (var name in RetentionOptions)
+        {
+            var value = await ReadOptionAsync("backup", $"repo-{name}", cancellationToken);
+            if (value != "" && value != await ReadOptionAsync("expire", $"repo-{name}", cancellationToken))
+            {
+                options.Add($"--repo1-{name}={value}");
+            }
+        }
+
+        return options;
     }
 
     /// <summary>Returns the value in pgBackRest's help for an option; empty if the option is not set.</summary>
@@ -279,8 +314,9 @@ public sealed partial class BackupTool : IBackups
         try
         {
             var options = backup.Stored?.Parent.GetOptions() ?? [];
+            var retention = await GetBackupRetentionAsync(cancellationToken);
             await RunAsync(
-                [.. PgBackRest, .. options, "--log-level-console=error", "expire"],
+                [.. PgBackRest, .. options, .. retention, "--log-level-console=error", "expire"],
                 ProcessRunner.UntilStalled,
                 cancellationToken
             );
@@ -292,13 +328,33 @@ public sealed partial class BackupTool : IBackups
         }
     }
 
-    /// <summary>Returns whether the stanza exists, and has no backup.</summary>
-    /// <remarks>Creating it again would fail while an asynchronous archiver holds its lock.</remarks>
-    private async Task<bool> HasEmptyStanzaAsync(CancellationToken cancellationToken) =>
+    /// <summary>Returns whether this host sees no stanza, as in an empty mount point.</summary>
+    internal async Task<bool> IsStanzaMissingAsync(CancellationToken cancellationToken) =>
+        await ReadStanzaStatusAsync(cancellationToken) is null or MissingStanzaStatus or MissingInfoFileStatus;
+
+    private async Task<long?> ReadStanzaStatusAsync(CancellationToken cancellationToken) =>
         JsonInput
             .Parse(await QueryAsync(["info"], cancellationToken))
             .GetItems()
-            .Any(stanza => stanza.GetInteger("status", "code") == NoBackupStatus);
+            .Select(stanza => stanza.GetInteger("status", "code"))
+            .FirstOrDefault();
+
+    /// <summary>Creates the stanza for the cluster's first backup.</summary>
+    private async Task CreateStanzaAsync(CancellationToken cancellationToken)
+    {
+        // Creating an existing stanza would fail while an asynchronous archiver holds its lock.
+        if (await ReadStanzaStatusAsync(cancellationToken) == NoBackupStatus)
+        {
+            return;
+        }
+
+        // In an empty mount point, a new stanza would divert the backups and the WAL to the local disk.
+        StepFailedException.Require(
+            !HasHadBackup || !await IsStanzaMissingAsync(cancellationToken),
+            "the stanza of the earlier backups is missing on this host; mount the repository, or run pgbackrest stanza-create if it is a new one"
+        );
+        await RunAsync([.. PgBackRest, "stanza-create"], ProcessRunner.UntilStalled, cancellationToken);
+    }
 
     /// <summary>Returns the backup on which pgBackRest would base a new one in its first repository, or null.</summary>
     private static BackupInfo? FindPrior(BackupInfo[] backups, BackupType type)
@@ -330,9 +386,9 @@ public sealed partial class BackupTool : IBackups
         var name = type.ToString().ToLowerInvariant();
         string[] options = mayExpire ? [] : ["--no-expire-auto"];
         var custom = CreateCommand;
-        if (custom is null && isFirst && !await HasEmptyStanzaAsync(cancellationToken))
+        if (custom is null && isFirst)
         {
-            await RunAsync([.. PgBackRest, "stanza-create"], ProcessRunner.UntilStalled, cancellationToken);
+            await CreateStanzaAsync(cancellationToken);
         }
 
         await RunAsync(
@@ -488,6 +544,7 @@ public sealed partial class BackupTool : IBackups
             HasPageErrors: backup.GetField("error") is { ValueKind: JsonValueKind.True }
         )
         {
+            TotalBytes = backup.GetInteger("info", "repository", "size"),
             StartLsn = Lsn.TryParse(backup.GetText("lsn", "start"), out var start) ? start : Lsn.Unknown,
             FirstSegment = GetSegment("start"),
             LastSegment = GetSegment("stop"),

@@ -17,7 +17,7 @@ public static class RepositoryFindings
             yield return FindingCatalog.BackupMissing.Warning(
                 verdicts is [] ? "there is no base backup" : "no base backup is usable",
                 verdicts.FirstOrDefault()?.Problem,
-                "Take a backup, and check haagent.backup_schedule.",
+                "Check that the leader's host has mounted the repository. Take a backup, and check haagent.backup_schedule.",
                 command
             );
             yield break;

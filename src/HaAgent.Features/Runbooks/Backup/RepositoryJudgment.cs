@@ -26,7 +26,7 @@ internal sealed class RepositoryJudgment(ExpectedWal expected, ArchiveListing? a
         {
             IsOutsideHistory = IsOutsideHistory(backup),
             IncompleteBackup = chain?.FirstOrDefault(files => !files.IsComplete)?.Label,
-            NotChecked = chain is null ? ["the completeness of the backup"] : [],
+            NotChecked = chain?.All(files => files.IsSizeConclusive) == true ? [] : ["the completeness of the backup"],
             Archive = archive,
         };
         if (archive is null || backup.Stored is not { FirstSegment: { } first, LastSegment: { } last })
@@ -228,9 +228,13 @@ internal sealed record ArchiveListing(
 
 /// <summary>The directory of one backup.</summary>
 /// <param name="Bytes">The size of its files, without the manifest.</param>
-/// <param name="WrittenBytes">The size that pgBackRest has recorded; null if it no longer lists the backup.</param>
-internal sealed record BackupFiles(string Label, bool HasManifest, long Bytes, long? WrittenBytes)
+/// <param name="Recorded">What pgBackRest has recorded; null if it no longer lists the backup.</param>
+internal sealed record BackupFiles(string Label, bool HasManifest, long Bytes, StoredBackup? Recorded)
 {
-    /// <summary>With <c>repo-hardlink</c>, the directory also has the files of earlier backups.</summary>
-    public bool IsComplete => HasManifest && Bytes >= WrittenBytes;
+    public bool IsComplete => HasManifest && Bytes >= Recorded?.WrittenBytes;
+
+    /// <summary>
+    /// With <c>repo-hardlink</c>, the directory also has the files of earlier backups, whose size can hide a loss.
+    /// </summary>
+    public bool IsSizeConclusive => !IsComplete || Bytes == Recorded?.WrittenBytes || Bytes >= Recorded?.TotalBytes;
 }

@@ -191,7 +191,7 @@ internal sealed partial class RepositoryReader(
             var files = await ListAsync(stored.Parent.Join(label), ["--recurse"], cancellationToken);
             var data = files.Where(file => !file.Name.StartsWith(Manifest, StringComparison.Ordinal));
             var hasManifest = files.Exists(file => file is { Name: Manifest, Bytes: > 0 });
-            chain.Add(new(label, hasManifest, data.Sum(file => file.Bytes), member?.Stored?.WrittenBytes));
+            chain.Add(new(label, hasManifest, data.Sum(file => file.Bytes), member?.Stored));
         }
 
         return chain;

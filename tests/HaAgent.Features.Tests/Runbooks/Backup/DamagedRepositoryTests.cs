@@ -1,4 +1,6 @@
+using System.Text.Json.Nodes;
 using HaAgent.Features.Runbooks.Backup;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Operations;
 using HaAgent.Shared.Servers;
@@ -99,6 +101,70 @@ public class DamagedRepositoryTests
     }
 
     [Fact]
+    public async Task DoesNotConfirmCompleteness_WhenHardLinksHideALostFile()
+    {
+        await using var sample = await SampleRepository.StartAsync("repo1-hardlink=y");
+        await sample.BackUpAsync(BackupType.Full);
+        var label = await sample.BackUpAsync(BackupType.Incr);
+        Assert.DoesNotContain("completeness", (await sample.AskDoctorAsync()).Reason, StringComparison.Ordinal);
+
+        File.Delete(sample.FindFiles($"backup/demo/{label}", "pg_control*").Single());
+
+        Assert.Contains("completeness", (await sample.AskDoctorAsync()).Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task CreatesAMissingStanza_OnlyForTheFirstBackup()
+    {
+        await using var sample = await SampleRepository.StartAsync();
+        Directory.Move(sample.Root, $"{sample.Root}.unmounted");
+        var records = OperationRecords.None with { Backups = new(Scheduled: []) { HasSucceeded = true } };
+        var tool = new BackupTool(sample.Primary.Server.Storage, []) { Records = records };
+
+        var error = await Assert.ThrowsAsync<StepFailedException>(() =>
+            tool.CreateAsync(BackupType.Full, mayExpire: false, Cancellation)
+        );
+
+        Assert.Contains("mount the repository", error.Message, StringComparison.Ordinal);
+        Assert.True(await tool.IsStanzaMissingAsync(Cancellation));
+        await sample.BackUpAsync(BackupType.Full);
+        Assert.False(await tool.IsStanzaMissingAsync(Cancellation));
+    }
+
+    [Fact]
+    public async Task IgnoresAnotherToolsBackups_FromBeforeAnUpgrade()
+    {
+        const string Backups = """
+            [{"label": "old", "finished_at": "2030-01-01T00:00:00Z"}, {"label": "new", "finished_at": "2030-01-03T00:00:00Z"}]
+            """;
+        await using var server = await TestServer.StartPrimaryAsync();
+        var section = new JsonObject { ["list_command"] = $"echo '{Backups}'" };
+        var generation = new ClusterGeneration(1, "a", "1", 1) { UpgradedAt = new(2030, 1, 2, 0, 0, 0, TimeSpan.Zero) };
+        var tool = new BackupTool(
+            server.Server.Storage,
+            new() { ["haagent"] = new JsonObject { ["backup"] = section } }
+        )
+        {
+            Records = OperationRecords.None with { State = LastingState.None with { Generation = generation } },
+        };
+
+        Assert.Equal("new", Assert.Single(await tool.ListAsync(Cancellation)).Label);
+    }
+
+    [Fact]
+    public async Task DoesNotConfirmArchiving_WithAPlaceholderCommand()
+    {
+        await using var sample = await SampleRepository.StartAsync();
+        await sample.AddRowAsync();
+        await sample.Primary.QueryAsync("ALTER SYSTEM SET archive_command = '/bin/true'");
+        await sample.Primary.StopAsync();
+        await sample.Primary.StartAsync(asPrimary: true);
+
+        Assert.False(await sample.Tool.IsArchivingAsync(Cancellation));
+        Assert.False(await sample.Tool.ArchiveWalAsync("point", Cancellation));
+    }
+
+    [Fact]
     public async Task RestoreEnds_WhenASegmentIsDamaged()
     {
         await using var sample = await SampleRepository.StartAsync();
@@ -141,10 +207,16 @@ public class DamagedRepositoryTests
     [InlineData("y", 2)]
     [InlineData("n", 3)]
     [InlineData("y", 2, 9)]
-    public async Task ExpiresTheOnlyBackup_OnlyForAUsableOne(string expireAuto, int intactBackups, int retention = 1)
+    [InlineData("y", 2, 1, "[global:backup]")]
+    public async Task ExpiresTheOnlyBackup_OnlyForAUsableOne(
+        string expireAuto,
+        int intactBackups,
+        int retention = 1,
+        string section = ""
+    )
     {
         await using var sample = await SampleRepository.StartAsync(
-            $"repo1-retention-full={retention}\nrepo1-retention-archive=1\nexpire-auto={expireAuto}"
+            $"{section}\nrepo1-retention-full={retention}\nrepo1-retention-archive=1\nexpire-auto={expireAuto}"
         );
         await sample.Primary.QueryAsync("CREATE TABLE decayed AS SELECT generate_series(1, 1000)");
         await sample.BackUpAsync(BackupType.Full);

@@ -21,6 +21,10 @@ namespace HaAgent.Features.Tests.Runbooks.Backup;
 internal sealed class SampleRepository(TestServer primary, TestServer empty) : IAsyncDisposable
 {
     private const string CountRows = "SELECT count(*) FROM t";
+
+    /// <summary>pgBackRest does not allow these options together with hard links.</summary>
+    private const string Bundling = "repo1-bundle=y\nrepo1-bundle-limit=512KiB";
+
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
 
     public TestServer Primary => primary;
@@ -53,8 +57,7 @@ internal sealed class SampleRepository(TestServer primary, TestServer empty) : I
             $"""
             [global]
             repo1-path={sample.Root}
-            repo1-bundle=y
-            repo1-bundle-limit=512KiB
+            {(options.Contains("hardlink", StringComparison.Ordinal) ? "" : Bundling)}
             lock-path={primary.RootDirectory}/lock
             log-level-file=off
             compress-type=lz4
