@@ -61,6 +61,7 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
             .. (await dcsCheck).Where(finding => !isDcsChecked || IsSplit(finding)),
             .. MemberComparison.CompareClocks(members),
             .. MemberComparison.CompareParameters(members, Commands),
+            .. MemberComparison.CompareHbaRules(members),
         ];
         return new(
             context.Clock.GetUtcNow(),

@@ -86,6 +86,22 @@ internal static partial class MemberComparison
             );
     }
 
+    public static IEnumerable<Finding> CompareHbaRules(IReadOnlyList<MemberEvidence> members)
+    {
+        var groups = members
+            .Where(member => member.Diagnosis?.Parameters?.HbaDigest is not null && !member.Record.Tags.NoFailover)
+            .ToLookup(member => member.Diagnosis!.Parameters!.HbaDigest, member => member.Name);
+        if (groups.Count > 1)
+        {
+            yield return FindingCatalog.HbaDrift.Warning(
+                "pg_hba.conf differs between the members, so a failover may lock clients out",
+                string.Join("; ", groups.Select(group => $"one version on {string.Join(", ", group)}")),
+                "Give all members the same rules, and reload their servers.",
+                command: null
+            );
+        }
+    }
+
     /// <summary>Matches the parameters that depend on the host or on the role.</summary>
     [GeneratedRegex(
         """

@@ -183,6 +183,7 @@ public static class FindingCatalog
 
     // The hosts, and the protection of the cluster.
     public static readonly FindingKind DiskReadOnly = Add("disk_read_only", Writes);
+    public static readonly FindingKind DataDirectoryReplaced = Add("data_directory_replaced", Failover, Risk);
     public static readonly FindingKind DiskSpace = Add("disk_space", Writes, Risk);
     public static readonly FindingKind OldDataKept = Add("old_data_kept", Failover, Setup);
     public static readonly FindingKind DiskInodes = Add("disk_inodes", Writes, Risk);
@@ -190,11 +191,13 @@ public static class FindingCatalog
     public static readonly FindingKind CertificateExpired = Add("certificate_expired", Failover, Risk);
     public static readonly FindingKind CertificateExpiring = Add("certificate_expiring", Security, Risk);
     public static readonly FindingKind CertificateNotLoaded = Add("certificate_not_loaded", Security);
+    public static readonly FindingKind PrePromoteUnusable = Add("pre_promote_unusable", Failover);
     public static readonly FindingKind GuardOff = Add("guard_off", Failover, Setup);
     public static readonly FindingKind WatchdogUnused = Add("watchdog_unused", Failover, Setup);
     public static readonly FindingKind EventJournal = Add("event_journal", Failover);
     public static readonly FindingKind ApiOpen = Add("api_open", Security, Setup | Decisive);
     public static readonly FindingKind HbaTrust = Add("hba_trust", Security, Setup | Decisive);
+    public static readonly FindingKind PoolerTrust = Add("pooler_trust", Security, Setup | Decisive);
     public static readonly FindingKind HbaBypassed = Add("hba_bypassed", Security, Setup);
     public static readonly FindingKind ApiNoTls = Add("api_no_tls", Security, Setup);
     public static readonly FindingKind PostgresNoTls = Add("postgres_no_tls", Security, Setup);
@@ -202,6 +205,7 @@ public static class FindingCatalog
     // The differences between the members.
     public static readonly FindingKind VersionDrift = Add("version_drift", Failover);
     public static readonly FindingKind ParameterDrift = Add("parameter_drift", Failover);
+    public static readonly FindingKind HbaDrift = Add("hba_drift", Failover);
     public static readonly FindingKind ClockSkew = Add("clock_skew", Failover, Risk);
 
     /// <summary>All kinds. Findings that are equally urgent are listed in this order.</summary>

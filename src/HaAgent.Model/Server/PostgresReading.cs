@@ -52,6 +52,11 @@ public sealed record PostgresReading(DataDirectory Directory, ServerProcess Proc
     /// <summary>How the running server's files differed from what the agent wrote, at the last comparison.</summary>
     public FileDrift Drift { get; init; }
 
+    /// <summary>
+    /// Whether <c>data_dir</c> leads to other data than the running server uses, as after a volume was mounted over it.
+    /// </summary>
+    public bool IsDirectoryReplaced { get; init; }
+
     /// <summary>Whether pg_rewind was found when <see cref="Drift"/> was last determined.</summary>
     public bool HasRewindTool { get; init; }
 
@@ -87,7 +92,7 @@ public abstract record DataDirectory
     /// </summary>
     public sealed record Unreadable(string Detail) : DataDirectory;
 
-    /// <summary>The directory is not empty, but has no readable <c>global/pg_control</c>.</summary>
+    /// <summary>The directory is not empty, but has no readable <c>global/pg_control</c> of its own.</summary>
     public sealed record Foreign(string Detail) : DataDirectory;
 
     /// <summary>The directory holds a PostgreSQL cluster.</summary>

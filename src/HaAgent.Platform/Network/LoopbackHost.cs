@@ -8,4 +8,8 @@ public static class LoopbackHost
     /// <param name="host">A name, or an IP address with or without a port.</param>
     public static bool Matches(string host) =>
         host == "localhost" || (IPEndPoint.TryParse(host, out var parsed) && IPAddress.IsLoopback(parsed.Address));
+
+    /// <param name="hosts">A list with commas, such as <c>listen_addresses</c>. It may be empty.</param>
+    public static bool MatchesAll(string hosts) =>
+        hosts.Split([',', ' '], StringSplitOptions.RemoveEmptyEntries).All(Matches);
 }

@@ -336,7 +336,7 @@ internal static class NodeProblem
         }
 
         var writer = OtherWriters.FindObstacle(view, ElectionRules.GetWriterCheck(view));
-        var needsOperator = writer is { IsUnfenced: true } or { Evidence: WriterEvidence.OtherReplicaConnected };
+        var needsOperator = writer is { IsUnfenced: true } or { Evidence: WriterEvidence.AnyReplicaConnected };
         var obstacle = Eligibility.CheckData(view) ?? (needsOperator ? writer?.ToReason(view.At) : null);
         if (view.IsLeaderlessFor(NormalElectionTime))
         {
@@ -398,7 +398,8 @@ internal static class NodeProblem
             && view.Postgres.Directory is DataDirectory.Foreign or DataDirectory.Initialized { IsDamaged: true }
         )
         {
-            return AdviseReinit("the data directory is invalid, or pg_rewind was interrupted");
+            return AdviseReinit("the data directory is invalid, or pg_rewind was interrupted")
+                .WithDetail((view.Postgres.Directory as DataDirectory.Foreign)?.Detail);
         }
 
         if (view.Postgres.IsWalSaveBlocked && !view.IsRunning())

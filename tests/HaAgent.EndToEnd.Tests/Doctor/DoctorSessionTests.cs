@@ -34,6 +34,23 @@ public class DoctorSessionTests : DoctorTestBase
         await WaitForOnlyProblemsAsync();
     }
 
+    [Fact]
+    public async Task NamesWhatOnlyAFailoverWouldShow()
+    {
+        var leader = await StartAsync(new ClusterOptions { Nodes = 2, UseWitness = false });
+        var overrides = Json("""{"postgresql": {"pg_hba": null, "pre_promote": "/missing/fence"}}""");
+        foreach (var node in Cluster.Nodes)
+        {
+            Reload(node, node.Configuration with { LocalOverrides = overrides });
+        }
+
+        var report = await WaitForProblemsAsync("warning pre_promote_unusable a", "warning pre_promote_unusable b");
+        Assert.DoesNotContain("hba_drift", $"{report}", StringComparison.Ordinal);
+
+        await File.AppendAllTextAsync(Path.Join(leader.DataDirectory, "pg_hba.conf"), "host app app 10.9.0.0/16 md5\n");
+        await WaitForProblemsAsync("warning hba_drift");
+    }
+
     private async Task SetParameterAsync(string assignment) =>
         (await Cluster.Ctl.RunAsync(["edit-config", "--force", "-p", assignment])).EnsureSuccess();
 

@@ -33,6 +33,9 @@ internal sealed class AgentChecks(
             new("the disks", Question.Writes, CheckSchedule.Periodic, context =>
                 Task.FromResult(disks.Run().Select(finding => finding.ForRole(context.IsLeader)))
             ),
+            new("the pre_promote script", Question.Failover, CheckSchedule.Rare, context =>
+                Task.FromResult(HostChecks.CheckPrePromote(context.Status.Settings))
+            ),
             new(
                 "the link to the upstream",
                 Question.Failover,

@@ -5,6 +5,8 @@ using HaAgent.Hosting.Events;
 using HaAgent.Hosting.Guarding;
 using HaAgent.Model.Events;
 using HaAgent.Model.Findings;
+using HaAgent.Model.Settings;
+using HaAgent.Platform.Linux;
 using HaAgent.Platform.Network;
 
 namespace HaAgent.Features.Health.Checks;
@@ -72,6 +74,22 @@ internal static class HostChecks
                 "use_pg_rewind is off, so a former primary that has diverged does not rejoin by itself",
                 "Turn it on.",
                 context.Commands.SetSetting("postgresql.use_pg_rewind", "true")
+            );
+        }
+    }
+
+    /// <remarks>The script runs only in a failover, so nothing else would show the fault in time.</remarks>
+    public static IEnumerable<Finding> CheckPrePromote(HaSettings settings)
+    {
+        if (
+            settings is { Tags.NoFailover: false, Commands.PrePromote: [var program, ..] }
+            && ExecutableLocator.Find(program, Environment.GetEnvironmentVariable("PATH")) is null
+        )
+        {
+            yield return FindingCatalog.PrePromoteUnusable.Warning(
+                "the member cannot be promoted, because its pre_promote script is missing or not executable",
+                "Install the script that postgresql.pre_promote names, and let the agent's user execute it.",
+                command: null
             );
         }
     }

@@ -23,12 +23,12 @@ public sealed class DiskChecks
         AttributesToSkip = FileAttributes.ReparsePoint,
     };
 
-    private readonly ServerSettings _context;
+    private readonly ServerClient _context;
 
     /// <summary>Adding up the files is expensive, so it is repeated only when the used percentage changes.</summary>
     private readonly Dictionary<ulong, (long Percent, string Text)> _contentsByDevice = [];
 
-    internal DiskChecks(ServerSettings context) => _context = context;
+    internal DiskChecks(ServerClient context) => _context = context;
 
     /// <summary>Returns the findings as they apply to a leader. May block on a disk.</summary>
     public IEnumerable<Finding> Run()
@@ -41,7 +41,20 @@ public sealed class DiskChecks
                     ? Judge(area.Path, disk, () => DescribeContents(area.Device, disk, areas))
                     : []
             )
-            .Concat(KeptCopy.FindAll(_context.DataDirectory).Select(DescribeKeptCopy));
+            .Concat(KeptCopy.FindAll(_context.DataDirectory).Select(DescribeKeptCopy))
+            .Concat(CheckDirectory());
+    }
+
+    private IEnumerable<Finding> CheckDirectory()
+    {
+        if (_context.Readings.Latest.IsDirectoryReplaced)
+        {
+            yield return FindingCatalog.DataDirectoryReplaced.Critical(
+                "the server runs on other data than postgresql.data_dir now shows, for example below a later mount",
+                "Switch over if this member is the leader. Then reinitialize the member.",
+                command: null
+            );
+        }
     }
 
     private static Finding DescribeKeptCopy(KeptCopy copy) =>

@@ -23,6 +23,14 @@ internal static class ParameterQuery
          ORDER BY 1
         """;
 
+    /// <summary>Rules for replication often name the other members, and so differ on purpose.</summary>
+    private const string HbaDigest = """
+        SELECT encode(sha256(convert_to(coalesce(string_agg(
+                   concat_ws(' ', type, database, user_name, address, netmask, auth_method), E'\n'), ''), 'UTF8')), 'hex')
+          FROM pg_hba_file_rules
+         WHERE type <> 'local' AND database <> '{replication}'
+        """;
+
     public static async Task<ComparedParameters> ReadParametersAsync(
         SqlSession session,
         PostgresEffectiveConfiguration configuration
@@ -34,7 +42,9 @@ internal static class ParameterQuery
             where row[1] is string
             select new ParameterSetting((string)row[0]!, redactor.MaskParameter((string)row[0]!, (string)row[1]!));
         var sized = configuration.Local.Tuning is null ? [] : Tuning.SizedParameters;
-        return new([.. values], [.. FindRoleParameters(configuration), .. sized]);
+        var isHbaManaged = configuration.GetHbaLines(isPrimary: true) is not null;
+        var hbaDigest = isHbaManaged ? null : (string?)(await session.QueryAsync(HbaDigest))[0][0];
+        return new([.. values], [.. FindRoleParameters(configuration), .. sized], hbaDigest);
     }
 
     private static string[] FindRoleParameters(PostgresEffectiveConfiguration configuration)

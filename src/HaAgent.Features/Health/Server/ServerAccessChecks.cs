@@ -6,19 +6,35 @@ namespace HaAgent.Features.Health.Server;
 /// <summary>Asks the local server whom it admits, and whether pg_rewind could work on it.</summary>
 internal static class ServerAccessChecks
 {
+    /// <remarks>
+    /// <c>pg_hba_file_rules</c> shows the files rather than the rules in effect. It names included files since
+    /// PostgreSQL 16.
+    /// </remarks>
     private const string Query = """
         SELECT current_setting('listen_addresses'), current_setting('ssl')::bool,
                current_setting('wal_log_hints') = 'on' OR current_setting('data_checksums') = 'on',
-               string_agg(format('line %s (%s)', line_number, concat_ws('/', address, netmask)), ', ')
-          FROM pg_hba_file_rules
-         WHERE auth_method = 'trust' AND options::text ~ 'clientcert' IS NOT TRUE
-           AND (address !~ '^(127[.][0-9.]+|::1|localhost|samehost)$' OR netmask IN ('0.0.0.0', '::'))
+               string_agg(rule, ', ') FILTER (WHERE is_trusted AND NOT is_local),
+               string_agg(rule, ', ') FILTER (WHERE is_trusted AND is_local),
+               bool_or((pg_stat_file(file, true)).modification > pg_conf_load_time())
+          FROM (SELECT format('line %s (%s)', line_number, concat_ws('/', address, netmask)) AS rule,
+                       auth_method = 'trust' AND address IS NOT NULL
+                           AND options::text ~ 'clientcert' IS NOT TRUE AS is_trusted,
+                       address ~ '^(127[.][0-9.]+|::1|localhost|samehost)$'
+                           AND netmask IN ('0.0.0.0', '::') IS NOT TRUE AS is_local,
+                       coalesce(to_jsonb(r) ->> 'file_name', current_setting('hba_file')) AS file
+                  FROM pg_hba_file_rules r) rules
         """;
 
     public static readonly SqlCheck Protection = new(FindingCatalog.HbaTrust, Query, (row, member) =>
-        CheckProtection($"{row[0]}", usesTls: row[1] is true, (string?)row[3], member)
-            .Concat(CheckRewind(logsHints: row[2] is true, member))
-    );
+    {
+        var access = new ServerAccess($"{row[0]}", (string?)row[3], (string?)row[4], IsReloadPending: row[5] is true);
+        return
+        [
+            CheckAuthentication(access, member),
+            access.IsOnlyOnLoopback || row[1] is true ? null : ReportNoTls(member),
+            .. CheckRewind(logsHints: row[2] is true, member),
+        ];
+    });
 
     /// <remarks>A rule for all addresses is the usual end of a list of allowed ones, so it is not reported.</remarks>
     public static readonly SqlCheck BypassedRules = new(
@@ -42,38 +58,54 @@ internal static class ServerAccessChecks
                 : null
     );
 
-    private static IEnumerable<Finding> CheckProtection(
-        string addresses,
-        bool usesTls,
-        string? trustRules,
-        CheckedMember member
-    )
+    private static Finding CheckAuthentication(ServerAccess access, CheckedMember member)
     {
-        if (addresses.Split([',', ' '], StringSplitOptions.RemoveEmptyEntries).All(LoopbackHost.Matches))
+        if (access.IsOnlyOnLoopback && !member.HasProxies)
         {
-            yield return FindingCatalog.HbaTrust.Ok("PostgreSQL listens only on loopback");
-            yield break;
+            return FindingCatalog.HbaTrust.Ok("PostgreSQL listens only on loopback");
+        }
+
+        if (access.RemoteTrustRules is { } remoteRules)
+        {
+            return FindingCatalog
+                .HbaTrust.Warning(
+                    "pg_hba.conf admits remote clients without authentication",
+                    "Replace the method trust with scram-sha-256 or cert, and reload the server.",
+                    command: null
+                )
+                .WithDetail($"trust in {remoteRules}");
+        }
+
+        if (access.IsReloadPending)
+        {
+            return FindingCatalog.HbaTrust.Unknown(
+                "pg_hba.conf has changed since the server loaded it",
+                "Review the file, and reload the server.",
+                member.Commands.Query("SELECT pg_catalog.pg_reload_conf()")
+            );
+        }
+
+        if (member.HasProxies && access.LocalTrustRules is { } localRules)
+        {
+            return FindingCatalog
+                .HbaTrust.Unknown(
+                    "pg_hba.conf trusts connections from this host, which may come from a proxy",
+                    "Replace the method trust, or silence this finding if no proxy forwards logins from that address.",
+                    command: null
+                )
+                .WithDetail($"trust in {localRules}");
         }
 
         var limit = member.HasProxies ? ", but cannot filter addresses behind a proxy" : "";
-        yield return trustRules is null
-            ? FindingCatalog.HbaTrust.Ok($"PostgreSQL authenticates clients{limit}")
-            : FindingCatalog
-                .HbaTrust.Warning(
-                    "pg_hba.conf admits remote clients without authentication",
-                    "Replace the method trust with scram-sha-256 or cert.",
-                    command: null
-                )
-                .WithDetail($"trust in {trustRules}");
-        if (!usesTls)
-        {
-            yield return FindingCatalog.PostgresNoTls.Warning(
-                "PostgreSQL does not offer TLS",
-                "Install a certificate on each member, and set the parameters ssl, ssl_cert_file and ssl_key_file.",
-                member.Commands.EditConfig()
-            );
-        }
+        return FindingCatalog.HbaTrust.Ok($"PostgreSQL authenticates clients{limit}");
     }
+
+    private static Finding ReportNoTls(CheckedMember member) =>
+        FindingCatalog.PostgresNoTls.Warning(
+            "PostgreSQL does not offer TLS",
+            "Install a certificate on each member, and set the parameters ssl, ssl_cert_file and ssl_key_file.",
+            member.Commands.EditConfig()
+        );
 
     private static IEnumerable<Finding> CheckRewind(bool logsHints, CheckedMember member)
     {
@@ -86,5 +118,17 @@ internal static class ServerAccessChecks
                 hasTool ? member.Commands.SetParameter("wal_log_hints", "on") : null
             );
         }
+    }
+
+    /// <param name="RemoteTrustRules">The rules that admit other hosts without authentication, or null.</param>
+    /// <param name="LocalTrustRules">The same for TCP connections from this host.</param>
+    private sealed record ServerAccess(
+        string ListenAddresses,
+        string? RemoteTrustRules,
+        string? LocalTrustRules,
+        bool IsReloadPending
+    )
+    {
+        public bool IsOnlyOnLoopback => LoopbackHost.MatchesAll(ListenAddresses);
     }
 }

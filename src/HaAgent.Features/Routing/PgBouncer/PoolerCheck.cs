@@ -1,5 +1,6 @@
 using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
+using HaAgent.Platform.Network;
 using HaAgent.Postgres.Connections.Sql;
 
 namespace HaAgent.Features.Routing.PgBouncer;
@@ -47,6 +48,11 @@ internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
             var databases = all.Where(database => options.Selects(database.Name)).ToList();
             var settings = await console.GetSettingsAsync(cancellationToken);
             List<Finding> findings = options.OnlyMonitors(address) ? [] : [.. CheckSettings(settings, databases)];
+            if (CheckAuthentication(settings) is { } unprotected)
+            {
+                findings.Add(unprotected);
+            }
+
             if (leader is null)
             {
                 return new(findings, []);
@@ -158,6 +164,17 @@ internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
             yield return sessionMode;
         }
     }
+
+    private Finding? CheckAuthentication(IReadOnlyDictionary<string, string> settings) =>
+        settings.GetValueOrDefault("auth_type") is ("trust" or "any") and var method
+        && !LoopbackHost.MatchesAll(settings.GetValueOrDefault("listen_addr", ""))
+            ? FindingCatalog.PoolerTrust.Warning(
+                $"{Name} admits remote clients without authentication",
+                $"auth_type = {method}",
+                "Set auth_type to scram-sha-256 in pgbouncer.ini, and reload PgBouncer.",
+                Run("RELOAD")
+            )
+            : null;
 
     private Finding? CheckTarget(List<PooledDatabase> databases, SqlAddress leader)
     {

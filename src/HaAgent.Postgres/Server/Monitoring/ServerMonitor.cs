@@ -1,3 +1,5 @@
+using System.Text;
+using HaAgent.Guard.Processes;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Platform.FileSystem;
@@ -18,6 +20,8 @@ internal sealed class ServerMonitor : IAsyncDisposable
 {
     public const string UnidentifiedServer =
         "PostgreSQL runs in the data directory, but the agent cannot find its processes, and so can neither stop nor promote it. Stop it by hand, and let the agent start it";
+
+    private const string ReplacedDirectory = "the server runs on other data than the data directory now shows";
 
     private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(2);
 
@@ -206,6 +210,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
                 Process = process,
                 Directory = WithoutWalEnd(before.Directory),
                 IsKilled = false,
+                IsDirectoryReplaced = false,
                 Sql = new SqlReading.Unknown(reason),
                 Startup = null,
             };
@@ -274,6 +279,11 @@ internal sealed class ServerMonitor : IAsyncDisposable
         if (server is ServerProcess.Unknown && result.Reading is not SqlReading.Answered { InRecovery: false })
         {
             return (new SqlReading.Unknown(UnidentifiedServer), result.Version);
+        }
+
+        if (_context.Readings.Latest.IsDirectoryReplaced && result.Reading is SqlReading.Answered { InRecovery: true })
+        {
+            return (new SqlReading.Unknown(ReplacedDirectory), result.Version);
         }
 
         return (await _nextRecord.AddToAsync(result.Reading), result.Version);
@@ -455,12 +465,18 @@ internal sealed class ServerMonitor : IAsyncDisposable
                 _context.Postmaster.AddDirectoryAlias(realPath);
             }
 
+            var isReplaced =
+                directory is DataDirectory.Initialized
+                && process is ServerProcess.Running running
+                && pidFile?.Pid != running.Pid
+                && await _context.Disk.RunAsync(() => RunsInAnotherDirectory(running), timeout);
             _pidFile = pidFile;
             await FindServerAsync();
             _context.Readings.Update(before =>
                 before with
                 {
                     Directory = IsProcessUnchanged(process, before) ? directory : WithoutWalEnd(directory),
+                    IsDirectoryReplaced = isReplaced && IsProcessUnchanged(process, before),
                 }
             );
         }
@@ -473,6 +489,19 @@ internal sealed class ServerMonitor : IAsyncDisposable
             await FindServerAsync();
             PublishUnreadable(e.Message);
         }
+    }
+
+    /// <summary>A postmaster that has not yet changed its working directory does not count.</summary>
+    private bool RunsInAnotherDirectory(ServerProcess.Running server)
+    {
+        if (!_context.Postmaster.IsServerProcess(server.Pid))
+        {
+            return false;
+        }
+
+        var used = DirectoryMatch.GetWorkingDirectoryIdentity(server.Pid);
+        var shown = ProcFs.GetIdentity(Encoding.UTF8.GetBytes(_context.DataDirectory));
+        return used != default && shown != default && used != shown;
     }
 
     /// <summary>A tracked server does not depend on the file, so an error does not make its data unreadable.</summary>
@@ -515,12 +544,31 @@ internal sealed class ServerMonitor : IAsyncDisposable
             return directory;
         }
 
+        var walEnd = isStopped ? ReadStoppedWalEnd(initialized) : (WalPosition?)null;
+        if (walEnd is { } end && IsControlFileAhead(initialized, end))
+        {
+            return new DataDirectory.Foreign(
+                $"the checkpoint in pg_control, {initialized.Checkpoint.Lsn}, lies beyond the end of the WAL, {end.Lsn}"
+            );
+        }
+
         return initialized with
         {
-            WalEnd = isStopped ? ReadStoppedWalEnd(initialized) : null,
+            WalEnd = walEnd,
             CrashedWal = initialized.IsCrashedPrimary ? ReadCrashedWal(initialized.SystemIdentifier) : null,
         };
     }
+
+    /// <summary>Returns whether the control file belongs to a later state than the other files.</summary>
+    /// <remarks>
+    /// PostgreSQL writes only that file by its absolute path. A server whose directory was covered by a mount therefore
+    /// overwrites the file of the mounted data, whose next recovery would silently skip the WAL in between.
+    /// </remarks>
+    private static bool IsControlFileAhead(DataDirectory.Initialized directory, WalPosition walEnd) =>
+        !directory.HasBackupLabel
+        && walEnd.Lsn.IsKnown
+        && walEnd.Timeline <= directory.Checkpoint.Timeline
+        && walEnd.Lsn < directory.Checkpoint.Lsn;
 
     private WalPosition ReadStoppedWalEnd(DataDirectory.Initialized directory)
     {

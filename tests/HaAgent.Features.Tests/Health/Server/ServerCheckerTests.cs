@@ -194,10 +194,33 @@ public sealed class ServerCheckerTests : IAsyncLifetime
             rules,
             TestServer.Cancellation
         );
+        await _server.QueryAsync("SELECT pg_reload_conf()::text");
         Assert.Null(await FindAsync("hba_bypassed"));
 
         _member = _member with { HasProxies = true };
         await WaitForAsync(@"hba_bypassed: .* line [0-9]+ \(10.9.0.0/255.255.0.0\)$");
+    }
+
+    [Fact]
+    public async Task DoesNotConfirmAuthentication_WithUnloadedRulesOrTrustForAProxy()
+    {
+        var path = Path.Join(_server.Options.DataDirectory, "pg_hba.conf");
+        _member = _member with { HasProxies = true };
+        Assert.Equal(Severity.Ok, (await FindTrustAsync()).Severity);
+
+        await File.AppendAllLinesAsync(path, ["host app all 127.0.0.1/32 trust"], TestServer.Cancellation);
+        File.SetLastWriteTimeUtc(path, DateTime.UtcNow.AddMinutes(1));
+        Assert.Contains("has changed since", (await FindTrustAsync()).Cause, StringComparison.Ordinal);
+
+        File.SetLastWriteTimeUtc(path, DateTime.UtcNow.AddMinutes(-10));
+        Assert.Contains("may come from a proxy", (await FindTrustAsync()).Cause, StringComparison.Ordinal);
+
+        async Task<Finding> FindTrustAsync()
+        {
+            var checker = new ServerChecker(_server.Server.Storage);
+            var findings = await checker.CheckFilesAsync(_member);
+            return findings.Single(finding => finding.Kind == FindingCatalog.HbaTrust);
+        }
     }
 
     [Fact]

@@ -101,6 +101,23 @@ public sealed class PgBouncerConsoleTests : IDisposable
             new() { ["sslmode"] = "verify-full", ["sslrootcert"] = authority.CaCertificate };
     }
 
+    [Theory]
+    [InlineData("127.0.0.1", "trust", false)]
+    [InlineData("127.0.0.1, 192.0.2.1", "trust", true)]
+    [InlineData("127.0.0.1, 192.0.2.1", "md5", false)]
+    public async Task ReportsAPoolerThatAdmitsRemoteClients(string addresses, string method, bool isReported)
+    {
+        await using var pooler = await StartAsync($"listen_addr = {addresses}\nauth_type = {method}");
+        var address = SqlAddress.Parse(pooler.Address)!;
+        await using var console = Connect(address, []);
+        var section = new JsonObject { ["pgbouncer"] = PgBouncerServer.BuildSection(local: null, [pooler]) };
+        var options = PgBouncerOptions.Read(new JsonObject { ["haagent"] = section })!;
+
+        var report = await new PoolerCheck(address, options).RunAsync(console, leader: null, Token);
+
+        Assert.Equal(isReported, report.Findings.Any(finding => finding.Id == "pooler_trust"));
+    }
+
     [Fact]
     public async Task LeavesThePauseOfTheWholePooler()
     {

@@ -10,6 +10,8 @@
   ansible.builtin.copy:
     content: |
       # Managed by Ansible. The files in /usr/share/haagent/examples explain these settings.
+      [Unit]
+      RequiresMountsFor={{ [_haagent_data_dir, _haagent_wal_dir] | select | map('quote') | join(' ') }}
       {% for file in _haagent_drop_ins.results %}
       {% for line in (file.content | b64decode).splitlines() | select('match', '[^#]') %}
       {{ line }}
