@@ -32,7 +32,7 @@ public class FailsafeLeaderTests
     [InlineData(300)]
     public void KeepsPrimary_WhenPromisesAreMuchShorterThanTheLease(int ttlSeconds)
     {
-        using var node = Leader($$"""{"ttl":{{ttlSeconds}},"failsafe_mode":true}""");
+        using var node = Leader($$"""{"ttl":{{ttlSeconds}},"retry_timeout":20,"failsafe_mode":true}""");
         node.Members.Promises["b"] = node.Members.Promises["c"] = FailsafeResponse.PatroniMinimumTtl;
         node.Dcs.NetworkState = NetworkState.CutOff;
 

@@ -24,6 +24,12 @@ internal static class FailsafePolicy
     private static readonly TimeSpan MaxRequestTimeout = TimeSpan.FromSeconds(4.5);
 
     /// <summary>
+    /// The most time to reserve for repeated requests. A long <c>retry_timeout</c> would not fit into the promise
+    /// of a Patroni member, and the requests would follow each other without a pause.
+    /// </summary>
+    private static readonly TimeSpan MaxRetryTime = TimeSpan.FromSeconds(10);
+
+    /// <summary>
     /// Returns this node's promise to another leader not to take over, or null if there is no promise or it has
     /// expired.
     /// </summary>
@@ -97,13 +103,16 @@ internal static class FailsafePolicy
             // A promise lasts for ttl, whatever the DCS guarantees.
             WriteAuthority.FailsafePromises { Times: var times } => Instant.Max(
                 view.State.Failsafe.NextRequestAt,
-                GetRenewalTime(times, view.Settings.Timing)
+                GetRenewalTime(times, LimitRetries(view.Settings.Timing))
             ),
             _ => null,
         };
 
         static Instant GetRenewalTime(LeaseTimes times, Timing timing) =>
             times.SentAt + times.GetRenewalInterval(timing.LoopWait, timing.RetryTimeout);
+
+        static Timing LimitRetries(Timing timing) =>
+            timing.RetryTimeout > MaxRetryTime ? timing with { RetryTimeout = MaxRetryTime } : timing;
     }
 
     /// <summary>
