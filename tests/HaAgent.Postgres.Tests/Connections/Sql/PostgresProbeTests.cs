@@ -72,8 +72,12 @@ public class PostgresProbeTests
         var pidFile = PostmasterPidFile.TryRead(a.Options.DataDirectory);
         await probe.ProbeAsync(pidFile, process: a, TestServer.DeadlineIn(30));
         var pids = await a.QueryAsync($"SELECT string_agg(pid::text, ',') {Sessions}");
-        await Eventually.HoldsAsync("the sessions have ended", TestServer.WaitTimeout, async () =>
-            await a.QueryAsync($"SELECT count(pg_terminate_backend(pid)) {Sessions} AND pid IN ({pids})") == "0"
+        await Eventually.HoldsAsync(
+            "the sessions have ended",
+            TestServer.WaitTimeout,
+            async () =>
+                await a.QueryAsync($"SELECT count(pg_terminate_backend(pid)) {Sessions} AND pid IN ({pids})") == "0",
+            TestServer.Cancellation
         );
 
         var (reading, _) = await probe.ProbeAsync(pidFile, process: a, TestServer.DeadlineIn(30));

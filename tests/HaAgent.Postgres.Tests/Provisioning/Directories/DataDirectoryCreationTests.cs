@@ -131,7 +131,9 @@ public class DataDirectoryCreationTests
         var later = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeSeconds();
         new SidecarFile(a.Options, "creating").Write(FormattableString.Invariant($"basebackup\n{later}\n"));
 
-        TestServer.AssertSucceeded(await a.Server.InitializeAsync(TestServer.Cancellation));
+        TestServer.AssertSucceeded(
+            await a.Server.DiscardDataDirectoryAsync(DiscardReason.CreationFailed, TestServer.Cancellation)
+        );
 
         Assert.True(File.Exists(Path.Combine(a.Options.DataDirectory + ".failed", "PG_VERSION")));
     }

@@ -45,12 +45,17 @@ public sealed class ServerIdentityTests
         );
 
         result.EnsureSuccess();
-        await Eventually.HoldsAsync("the agent notices the replacement", TestServer.WaitTimeout, async () =>
-        {
-            b.Server.RequestProbe();
-            var reading = await b.Server.ProbeAsync(TestServer.DeadlineIn(5), TestServer.Cancellation);
-            return reading is { IsDirectoryReplaced: true, Sql: SqlReading.Unknown };
-        });
+        await Eventually.HoldsAsync(
+            "the agent notices the replacement",
+            TestServer.WaitTimeout,
+            async () =>
+            {
+                b.Server.RequestProbe();
+                var reading = await b.Server.ProbeAsync(TestServer.DeadlineIn(5), TestServer.Cancellation);
+                return reading is { IsDirectoryReplaced: true, Sql: SqlReading.Unknown };
+            },
+            TestServer.Cancellation
+        );
     }
 
     [Fact]
