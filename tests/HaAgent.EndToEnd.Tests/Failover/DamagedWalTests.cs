@@ -115,6 +115,9 @@ public class DamagedWalTests : DataLossTestBase
         var walWriter = await leader.QueryAsync("SELECT pid FROM pg_stat_activity WHERE backend_type = 'walwriter'");
         LinuxProcesses.Send(int.Parse(walWriter!, CultureInfo.InvariantCulture), Signal.Stop);
         await leader.QueryAsync("SELECT pg_logical_emit_message(false, '', repeat('x', 40000000))");
+
+        // Such a flush does not wake the WAL senders, so the standby would appear to have stalled.
+        await leader.QueryAsync("SELECT pg_reload_conf()::text");
         await Eventually.HoldsAsync("the standby has part of the record", LongTimeout, async () =>
             await standby.QueryAsync("SELECT pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn() > 1e6") == "t"
         );

@@ -88,6 +88,7 @@ public class UnreadableServerTests : ClusterTestBase
         Directory.CreateSymbolicLink(Path.Join(copy, "share"), Path.Join(directory, "../share"));
         var executable = Path.Join(copy, "bin/postgres");
         TestExecutable.Copy(Path.Join(directory, "postgres"), executable);
+        ServiceUser.TakeOwnership(executable);
         return executable;
     }
 
