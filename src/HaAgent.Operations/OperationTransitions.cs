@@ -177,12 +177,13 @@ public static class OperationTransitions
             return record with { VerifyObstacle = error };
         }
 
+        var hasSucceeded = error is null ? true : record.HasSucceeded;
         var verifiedAt = error is null ? operation.StartedAt : record.VerifiedAt;
         return operation.Request.Kind == OperationKind.Backup
             ? record with
             {
                 BackupError = error,
-                HasSucceeded = error is null ? true : record.HasSucceeded,
+                HasSucceeded = hasSucceeded,
             }
             : record with
             {

@@ -165,15 +165,9 @@ internal sealed class JobRunner(
                     await scripts.RunAsync("pre_promote", script.Command, script.Timeout, cancellationToken)
                 );
             case JobSpec.ReceiveRemainingWal receive:
-                return await new SourceCatchUp(postgres, loop.Clock, mustReachAllHosts: false).ReceiveAsync(
-                    receive.Remote,
-                    cancellationToken
-                );
+                return await CatchUpAsync(receive.Remote, mustReachAllHosts: false, cancellationToken);
             case JobSpec.CheckPromotion check:
-                return await new SourceCatchUp(postgres, loop.Clock, check.MustReachAllHosts).ReceiveAsync(
-                    check.Source,
-                    cancellationToken
-                );
+                return await CatchUpAsync(check.Source, check.MustReachAllHosts, cancellationToken);
             case JobSpec.Promote promote:
                 return TryArmGuard(spec)
                     ? await Promotion.PromoteAsync(promote, cancellationToken)
@@ -204,6 +198,12 @@ internal sealed class JobRunner(
                 throw new UnreachableException();
         }
     }
+
+    private Task<JobResult> CatchUpAsync(
+        Upstream source,
+        bool mustReachAllHosts,
+        CancellationToken cancellationToken
+    ) => new SourceCatchUp(postgres, loop.Clock, mustReachAllHosts).ReceiveAsync(source, cancellationToken);
 
     private async Task<JobResult> StartPrimaryAsync(JobSpec.StartPrimary start, CancellationToken cancellationToken)
     {

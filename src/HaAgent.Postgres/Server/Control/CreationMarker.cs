@@ -9,9 +9,10 @@ namespace HaAgent.Postgres.Server.Control;
 /// creation, the agent deletes the directory's contents only if the marker exists (S5 in docs/develop/invariants.md).
 /// The marker is outside the directory because pg_basebackup requires an empty target.
 /// <para>
-/// The first line names the creation method, and the second its start in Unix seconds. Further lines list the tablespace directories that were empty before the
-/// creation. Once the server has accepted connections, the line <c>served</c> replaces that list. If the creation fails
-/// after that point, the data directory is moved aside instead of deleted, because it may hold client data.
+/// The first line names the creation method, and the second its start in Unix seconds. Further lines list the
+/// tablespace directories that were empty before the creation. Once the server has accepted connections, the line
+/// <c>served</c> replaces all but the first line. If the creation fails after that point, the data directory is moved
+/// aside instead of deleted, because it may hold client data.
 /// </para>
 /// </remarks>
 internal sealed class CreationMarker(PostgresOptions options)
