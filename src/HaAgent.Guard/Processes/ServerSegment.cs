@@ -76,7 +76,7 @@ public readonly record struct ServerSegment(int Id, int CreatorPid, (long Device
         var segment = new ServerSegment(Id: -1, pid, Directory: default);
         _ = Identify(segment.Id, status: default, ["/"u8.ToArray()], knownIdentity: default);
         _ = (segment.Includes(pid), segment.IsParentOfBackends(0), ProcFs.IsHidden(pid), ProcFs.IsFork(pid));
-        _ = (segment.RunsProgramOfCreator(pid), Libc.geteuid(), Libc.shmdt(0));
+        _ = (segment.IsRenamedServer(pid), PostgresProcess.HasChildTitle(pid), Libc.geteuid(), Libc.shmdt(0));
     }
 
     private static ServerSegment? Identify(
@@ -137,10 +137,14 @@ public readonly record struct ServerSegment(int Id, int CreatorPid, (long Device
         return isPostgres && namesDirectory;
     }
 
-    /// <summary>After the death of the postmaster, only their titles tell its children from other programs.</summary>
+    /// <summary>Whether the process belongs to this server, although its executable is not <c>postgres</c>.</summary>
+    /// <remarks>
+    /// Once the postmaster has exited, its children are recognized by their process titles. The working directory is
+    /// read last, because that of an unrelated process may be on a file system that does not respond.
+    /// </remarks>
     private bool IsRenamedServer(int pid) =>
-        DirectoryMatch.GetWorkingDirectoryIdentity(pid) == Directory
-        && (RunsProgramOfCreator(pid) || PostgresProcess.HasChildTitle(pid));
+        (RunsProgramOfCreator(pid) || PostgresProcess.HasChildTitle(pid))
+        && DirectoryMatch.GetWorkingDirectoryIdentity(pid) == Directory;
 
     private bool RunsProgramOfCreator(int pid)
     {
