@@ -243,6 +243,18 @@ public class NodeStateTransitionTests
     }
 
     [Fact]
+    public void KeepsDeadlineOfLease_WhenPauseEndsJustBeforeIt()
+    {
+        var lease = LeaseTimes.From(Given.Now - TimeSpan.FromSeconds(27), TimeSpan.FromSeconds(30));
+        var given = Given
+            .Primary()
+            .WithAuthority(new WriteAuthority.Lease(lease))
+            .WithState(s => s.With(new() { WasPaused = true }));
+
+        Assert.Equal(new WriteAuthority.Provisional(lease.GuardAt), StateAfter.Readings(given).Leadership.Authority);
+    }
+
+    [Fact]
     public void RevokesAuthority_WhenReplicaLosesLock() =>
         Assert.IsType<WriteAuthority.None>(
             StateAfter.Readings(Given.Replica().WithLease(TimeSpan.Zero).WithLeader("c")).Leadership.Authority

@@ -27,7 +27,7 @@ public sealed record LeadershipState
     /// <summary>The write authority, ignoring pause mode.</summary>
     public WriteAuthority Authority { get; internal init; } = new WriteAuthority.None();
 
-    /// <summary>The DCS ID of the last confirmed lease; none if there was none.</summary>
+    /// <summary>The DCS ID of the last confirmed lease; none if there was none, or if a pause outlasted it.</summary>
     public LeaseId LeaseId { get; internal init; }
 
     /// <summary>The timing settings of the DCS client; null until the loop has configured the client.</summary>
@@ -119,14 +119,23 @@ public sealed record LeadershipState
         };
 
     /// <summary>
-    /// Handles the end of a pause for a primary that has no lease. The node gets provisional authority that lasts long
-    /// enough for one attempt to obtain a lease.
+    /// Handles the end of a pause for a primary whose lease is missing or about to expire. The node gets provisional
+    /// authority for one attempt to obtain a lease.
     /// </summary>
-    internal LeadershipState WithPauseEnded(Instant at, TimeSpan timeout) =>
-        WithProvisionalAuthority(at + timeout) with
-        {
-            RenewAt = at,
-        };
+    /// <remarks>
+    /// A lease that still keeps the other members out limits the attempt. Otherwise the primary has already outlasted
+    /// its lease during the pause, and the attempt does not rely on one.
+    /// </remarks>
+    internal LeadershipState WithPauseEnded(Instant at, TimeSpan timeout)
+    {
+        var renewing = this with { RenewAt = at };
+        return Authority is WriteAuthority.Lease && at < Authority.GuardAt
+            ? renewing.WithProvisionalAuthority(Instant.Min(at + timeout, Authority.GuardAt))
+            : renewing.WithProvisionalAuthority(at + timeout) with
+            {
+                LeaseId = LeaseId.None,
+            };
+    }
 
     /// <summary>Revokes write authority.</summary>
     internal LeadershipState WithoutAuthority() => WithoutLock() with { RenewAt = default };
