@@ -289,8 +289,8 @@ internal sealed class DataDirectoryManager(ServerStorage context)
     }
 
     /// <summary>
-    /// Returns whether the directory that the creation marker calls incomplete is older than the creation, or a server
-    /// has run in it.
+    /// Returns whether the directory that the creation marker calls incomplete may be older than the creation, or a
+    /// server has run in it.
     /// </summary>
     /// <remarks>
     /// The marker is outside the directory, so it remains if an operator mounts or copies other data there. Only a
@@ -298,18 +298,20 @@ internal sealed class DataDirectoryManager(ServerStorage context)
     /// </remarks>
     private bool MayHoldClientData() =>
         context.CreationMarker.ServerHasAcceptedConnections
-        || IsOlderThanCreation()
+        || MayBeOlderThanCreation()
         || (
             _reader.Read() is DataDirectory.Initialized { HasBackupLabel: false } or DataDirectory.Unreadable
             && UnixFileSystem.Exists(Path.Combine(context.DataDirectory, "postmaster.opts"))
         );
 
-    private bool IsOlderThanCreation()
+    private bool MayBeOlderThanCreation()
     {
         // File times come from a coarse clock, which can be in the previous second.
         const int ToleranceSeconds = 1;
         var controlFile = Path.Combine(context.DataDirectory, PgControlFile.RelativePath);
-        return UnixFileSystem.GetBirthUnixSeconds(controlFile) + ToleranceSeconds < context.CreationMarker.StartedAt;
+        return UnixFileSystem.GetBirthUnixSeconds(controlFile) is { } birth
+            ? birth + ToleranceSeconds < context.CreationMarker.StartedAt
+            : UnixFileSystem.Exists(controlFile); // The file system does not record when a file was created.
     }
 
     /// <summary>

@@ -126,8 +126,6 @@ public class DataDirectoryCreationTests
     {
         await using var a = await TestServer.OpenAsync();
         TestServer.AssertSucceeded(await a.Server.InitializeAsync(TestServer.Cancellation));
-        var controlFile = Path.Combine(a.Options.DataDirectory, "global", "pg_control");
-        Assert.SkipWhen(UnixFileSystem.GetBirthUnixSeconds(controlFile) is null, "The file system has no birth times.");
         var later = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeSeconds();
         new SidecarFile(a.Options, "creating").Write(FormattableString.Invariant($"basebackup\n{later}\n"));
 
