@@ -330,7 +330,9 @@ public sealed partial class BackupTool : IBackups
 
     /// <summary>Returns whether this host sees no stanza, as in an empty mount point.</summary>
     internal async Task<bool> IsStanzaMissingAsync(CancellationToken cancellationToken) =>
-        await ReadStanzaStatusAsync(cancellationToken) is null or MissingStanzaStatus or MissingInfoFileStatus;
+        IsMissing(await ReadStanzaStatusAsync(cancellationToken));
+
+    private static bool IsMissing(long? status) => status is null or MissingStanzaStatus or MissingInfoFileStatus;
 
     private async Task<long?> ReadStanzaStatusAsync(CancellationToken cancellationToken) =>
         JsonInput
@@ -343,14 +345,15 @@ public sealed partial class BackupTool : IBackups
     private async Task CreateStanzaAsync(CancellationToken cancellationToken)
     {
         // Creating an existing stanza would fail while an asynchronous archiver holds its lock.
-        if (await ReadStanzaStatusAsync(cancellationToken) == NoBackupStatus)
+        var status = await ReadStanzaStatusAsync(cancellationToken);
+        if (status == NoBackupStatus)
         {
             return;
         }
 
         // In an empty mount point, a new stanza would divert the backups and the WAL to the local disk.
         StepFailedException.Require(
-            !HasHadBackup || !await IsStanzaMissingAsync(cancellationToken),
+            !HasHadBackup || !IsMissing(status),
             "the stanza of the earlier backups is missing on this host; mount the repository, or run pgbackrest stanza-create if it is a new one"
         );
         await RunAsync([.. PgBackRest, "stanza-create"], ProcessRunner.UntilStalled, cancellationToken);
