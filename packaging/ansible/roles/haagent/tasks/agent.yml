@@ -10,8 +10,6 @@
   ansible.builtin.copy:
     content: |
       # Managed by Ansible. The files in /usr/share/haagent/examples explain these settings.
-      [Unit]
-      RequiresMountsFor={{ [_haagent_data_dir, _haagent_wal_dir] | select | map('quote') | join(' ') }}
       {% for file in _haagent_drop_ins.results %}
       {% for line in (file.content | b64decode).splitlines() | select('match', '[^#]') %}
       {{ line }}
@@ -20,6 +18,17 @@
     dest: /etc/systemd/system/haagent.service.d/ansible.conf
     mode: "0644"
   register: _haagent_unit
+  notify: Reload systemd
+
+# This setting has its own file, because it takes effect without a restart.
+- name: Start the agent only after its volumes are mounted
+  ansible.builtin.copy:
+    content: |
+      # Managed by Ansible.
+      [Unit]
+      RequiresMountsFor={{ [_haagent_data_dir, _haagent_wal_dir] | select | map('quote') | join(' ') }}
+    dest: /etc/systemd/system/haagent.service.d/ansible-mounts.conf
+    mode: "0644"
   notify: Reload systemd
 
 - name: Find out whether the service needs a restart
