@@ -50,7 +50,7 @@ public sealed class DiskChecks
         if (_context.Readings.Latest.IsDirectoryReplaced)
         {
             yield return FindingCatalog.DataDirectoryReplaced.Critical(
-                "the server runs on other data than postgresql.data_dir now shows, for example below a later mount",
+                "postgresql.data_dir was replaced while the server was running, for example by a volume mounted over it",
                 "Switch over if this member is the leader. Then reinitialize the member.",
                 command: null
             );

@@ -21,7 +21,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
     public const string UnidentifiedServer =
         "PostgreSQL runs in the data directory, but the agent cannot find its processes, and so can neither stop nor promote it. Stop it by hand, and let the agent start it";
 
-    private const string ReplacedDirectory = "the server runs on other data than the data directory now shows";
+    private const string ReplacedDirectory = "the data directory was replaced while the server was running";
 
     private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(2);
 
