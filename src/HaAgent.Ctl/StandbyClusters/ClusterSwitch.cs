@@ -151,7 +151,7 @@ internal sealed class ClusterSwitch(CtlContext from, CtlContext to)
             }
         }
 
-        if (await target.CheckPromotionAsync() is { Status: not 200 } refusal)
+        if (await target.CheckPromotionAsync(isSourceDemoted: true) is { Status: not 200 } refusal)
         {
             return refusal.Describe();
         }

@@ -163,7 +163,7 @@ internal sealed class ClusterSwitchCheck(SwitchSide source, SwitchSide target)
 
         // Test the REST and PostgreSQL logins now. A failure after the demotion would leave both clusters read-only.
         const int SourceIsWritable = 409;
-        var reply = await target.CheckPromotionAsync();
+        var reply = await target.CheckPromotionAsync(isSourceDemoted: false);
         if (reply.Status is not (200 or SourceIsWritable or 412))
         {
             _checks.Add(

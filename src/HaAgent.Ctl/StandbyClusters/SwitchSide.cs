@@ -40,12 +40,13 @@ internal sealed record SwitchSide(CtlContext Context, ClusterSurvey Survey, Json
     }
 
     /// <summary>Asks the standby leader whether it has every commit of its source. The status is then 200.</summary>
-    public Task<MemberReply> CheckPromotionAsync() =>
+    /// <param name="isSourceDemoted">Whether the caller has seen that the source has no primary.</param>
+    public Task<MemberReply> CheckPromotionAsync(bool isSourceDemoted) =>
         Context.Api.SendAsync(
             HttpMethod.Post,
             Cluster.LeaderMember!,
             "check-promotion",
-            body: null,
+            new JsonObject { ["source_demoted"] = isSourceDemoted },
             CtlMemberClient.LongOperationTimeout
         );
 

@@ -8,8 +8,8 @@ namespace HaAgent.Runtime.Effects;
 /// Waits until the leader of a standby cluster has received all WAL from the source cluster, which is the cluster that
 /// it replicates from. The wait happens before the standby leader is promoted.
 /// </summary>
-/// <param name="mustReachAllHosts">See <see cref="SourceLossCheck.DescribePossibleLoss"/>.</param>
-internal sealed class SourceCatchUp(IServerReplication postgres, TimeProvider clock, bool mustReachAllHosts)
+/// <param name="isSourceDemoted">See <see cref="SourceLossCheck.DescribePossibleLoss"/>.</param>
+internal sealed class SourceCatchUp(IServerReplication postgres, TimeProvider clock, bool isSourceDemoted)
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(10);
 
@@ -48,7 +48,7 @@ internal sealed class SourceCatchUp(IServerReplication postgres, TimeProvider cl
                     };
         }
 
-        return SourceLossCheck.DescribePossibleLoss(survey, mustReachAllHosts) is { } loss
+        return SourceLossCheck.DescribePossibleLoss(survey, isSourceDemoted) is { } loss
             ? new JobResult.Failed($"commits may be lost: {loss}") { IsSourceWritable = HasPrimary(survey) }
             : new JobResult.Done();
     }
@@ -57,9 +57,10 @@ internal sealed class SourceCatchUp(IServerReplication postgres, TimeProvider cl
     /// Returns whether querying the source hosts again may give a better result. For example, a host that could not be
     /// queried may be restarting as a standby.
     /// </summary>
-    private bool IsWorthRetrying(SourceSurvey survey)
+    private static bool IsWorthRetrying(SourceSurvey survey)
     {
-        if (HasPrimary(survey) || SourceLossCheck.DescribePossibleLoss(survey, mustReachAllHosts) is null)
+        // Do not wait only for an unreachable host. The proxy of a demoted source, for example, stays unreachable.
+        if (HasPrimary(survey) || SourceLossCheck.DescribePossibleLoss(survey, isSourceDemoted: true) is null)
         {
             return false;
         }

@@ -28,10 +28,10 @@ public class SourceCatchUpTests
     [InlineData("still accepts writes", 0, true, Standby, Primary)]
     [InlineData("is a standby whose primary may have more commits", 0, false, Standby)]
     [InlineData("is unreachable, so a loss cannot be ruled out", 10, false, Stopped)]
-    [InlineData("cannot be queried", 10, true, Unreachable)]
-    [InlineData("cannot be queried", 10, true, Stopped, Unreachable)]
+    [InlineData("cannot be queried", 0, true, Unreachable)]
+    [InlineData("cannot be queried", 0, true, Stopped, Unreachable)]
     [InlineData("cannot be queried", 10, true, Standby, Rejected)]
-    [InlineData("cannot be queried", 10, true, Standby, Unreachable)]
+    [InlineData("cannot be queried", 0, true, Standby, Unreachable)]
     [InlineData("has no host to query", 0, false)]
     public void Fails_WhenLossCannotBeRuledOut(
         string reason,
@@ -50,7 +50,7 @@ public class SourceCatchUpTests
     public void IgnoresUnreachableHost_WhenSourceIsKnownToBeDemoted() =>
         Assert.Equal(
             (new JobResult.Done(), 0),
-            Receive(() => CreateSurvey(endsWithShutdown: true, Unreachable), mustReachAllHosts: false)
+            Receive(() => CreateSurvey(endsWithShutdown: true, Unreachable), isSourceDemoted: true)
         );
 
     [Fact]
@@ -87,14 +87,14 @@ public class SourceCatchUpTests
             endsWithShutdown
         );
 
-    private static (JobResult Result, int Seconds) Receive(Func<SourceSurvey> survey, bool mustReachAllHosts = true)
+    private static (JobResult Result, int Seconds) Receive(Func<SourceSurvey> survey, bool isSourceDemoted = false)
     {
         using var time = new VirtualClock();
         var startedAt = time.Now;
         (JobResult, int)? outcome = null;
         time.Run(TimeSpan.FromMinutes(1), async () =>
         {
-            var catchUp = new SourceCatchUp(new FakeRunningPrimary(time) { Survey = survey }, time, mustReachAllHosts);
+            var catchUp = new SourceCatchUp(new FakeRunningPrimary(time) { Survey = survey }, time, isSourceDemoted);
             var result = await catchUp.ReceiveAsync(Source, CancellationToken.None);
             outcome = (result, (int)(time.Now - startedAt).TotalSeconds);
         });

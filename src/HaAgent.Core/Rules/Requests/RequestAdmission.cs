@@ -65,11 +65,8 @@ internal static class RequestAdmission
             ),
 
             // Only a standby leader admits this request, so there is a remote primary.
-            OperatorRequest.CheckPromotion => new RequestPlan.Run(
-                new JobSpec.CheckPromotion(
-                    view.GetRemotePrimary()!,
-                    MustReachAllHosts: !view.Settings.HasClusterSwitch
-                ),
+            OperatorRequest.CheckPromotion check => new RequestPlan.Run(
+                new JobSpec.CheckPromotion(view.GetRemotePrimary()!, check.IsSourceDemoted),
                 PromotionCheck.ToResponse
             ),
             _ => null,

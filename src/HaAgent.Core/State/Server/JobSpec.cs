@@ -161,10 +161,8 @@ public abstract record JobSpec
     /// Checks whether promoting this standby cluster would lose commits. Works like <see cref="ReceiveRemainingWal"/>,
     /// but runs at an operator's request, before <c>standby_cluster</c> is removed.
     /// </summary>
-    /// <param name="MustReachAllHosts">
-    /// False in a switch between clusters, which reads from the source's DCS that no primary is left.
-    /// </param>
-    public sealed record CheckPromotion(Upstream Source, bool MustReachAllHosts) : JobSpec
+    /// <param name="IsSourceDemoted">Whether the client has verified that the source has no primary.</param>
+    public sealed record CheckPromotion(Upstream Source, bool IsSourceDemoted) : JobSpec
     {
         public override string Label => $"checking for missing commits of {Source.Name}";
     }
