@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using HaAgent.Model.Server;
-using HaAgent.Platform.FileSystem;
 using HaAgent.Postgres.Configuration.Preflight;
 using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Shared.Servers;
