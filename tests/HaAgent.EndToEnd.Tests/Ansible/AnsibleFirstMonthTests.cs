@@ -262,8 +262,7 @@ public sealed class AnsibleFirstMonthTests : IAsyncDisposable
         await host.WaitUntilAsync(
             $"(haagentctl doctor || true) >~/report; grep '^WARNING: host_down .{lost}' ~/report && grep 'can write  yes .* login succeeds at 4 of 6' ~/report"
         );
-        var command = await host.RunAsync("(haagentctl doctor -f json || true) | grep -o 'etcdctl [^\"]*' | sort -u");
-        Assert.Equal("2", await host.RunAsync($"({command} || true) 2>&1 | grep -c 'is healthy'"));
+        await host.WaitUntilAsync("(haagentctl doctor -f json || true) | grep 'systemctl start etcd'");
     }
 
     private Task<string> AssertAccessIsLimitedAsync() =>

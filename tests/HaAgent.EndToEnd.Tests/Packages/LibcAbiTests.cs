@@ -57,7 +57,7 @@ public partial class LibcAbiTests
 
     /// <summary>Reads the sources, because a property returns only the value for this machine.</summary>
     private static IEnumerable<string> FindConstants() =>
-        from file in Directory.GetFiles(Checkout.GetPath("src/HaAgent.Platform"), "Libc*.cs")
+        from file in Directory.GetFiles(Checkout.GetPath("src/HaAgent.Platform/Linux"), "Libc*.cs")
         from match in Constant().Matches(File.ReadAllText(file))
         select $"(long)({match.Groups["name"]}) == ({match.Groups["value"]})";
 
