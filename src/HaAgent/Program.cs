@@ -92,7 +92,9 @@ internal static class Program
         try
         {
             var arguments = AgentArguments.Parse(args, out var error) ?? throw new ConfigurationException(error);
-            var (options, _) = await LoadOptionsAsync(arguments);
+
+            // The running agent can stay, so the new one must not depend on adopting the server.
+            var (options, _) = await LoadOptionsAsync(arguments, mayAdoptServer: false);
             await CheckDcsAccessAsync(options.Dcs, new SettingsSource(options, NullLogger.Instance).Current);
             return 0;
         }
@@ -132,7 +134,7 @@ internal static class Program
 
     private static async Task<int> RunAgentAsync(AgentArguments arguments, OperatorSignals signals)
     {
-        var (options, notices) = await LoadOptionsAsync(arguments);
+        var (options, notices) = await LoadOptionsAsync(arguments, mayAdoptServer: true);
         using var log = new AgentLog(options.Log, BoottimeTimeProvider.Instance);
         HostResolver.Shared.Logger = log.CreateLogger("HaAgent.Host");
         foreach (var notice in notices)
@@ -167,10 +169,12 @@ internal static class Program
     /// <summary>
     /// Reads and checks the local configuration. Then unsets the environment variables that supplied settings.
     /// </summary>
+    /// <param name="mayAdoptServer">Whether problems are only warnings if PostgreSQL is already running.</param>
     /// <returns>The options, and the warnings to log once the log is open.</returns>
     /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
     private static async Task<(AgentOptions Options, IEnumerable<string> Notices)> LoadOptionsAsync(
-        AgentArguments arguments
+        AgentArguments arguments,
+        bool mayAdoptServer
     )
     {
         var environment = ProcessEnvironment.Capture();
@@ -183,7 +187,10 @@ internal static class Program
             BoottimeTimeProvider.Instance,
             CancellationToken.None
         );
-        if (problems is [{ } first, ..] && !PostgresPreflight.CanAdoptServer(options.Postgres, options.Bootstrap.Dcs))
+        if (
+            problems is [{ } first, ..]
+            && !(mayAdoptServer && PostgresPreflight.CanAdoptServer(options.Postgres, options.Bootstrap.Dcs))
+        )
         {
             throw first;
         }
