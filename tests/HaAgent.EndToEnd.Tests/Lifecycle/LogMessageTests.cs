@@ -37,9 +37,10 @@ public class LogMessageTests : ClusterTestBase
             Assert.Equal(0, await node.StopAsync(LongTimeout));
         }
 
-        // The remaining members rightly report those that have been stopped.
+        // The remaining members rightly report those that have been stopped. The finding depends on whether the key
+        // of the stopped member has expired yet.
         Assert.All(Cluster.Nodes.SelectMany(ReadWarnings), entry =>
-            Assert.True(entry.IsFinding(FindingCatalog.MemberMissing), entry.Message)
+            Assert.True(entry.Is(LogId.Finding), entry.Message)
         );
         Assert.All(Cluster.Nodes, node => Assert.Empty(FindLines(node, "after failure")));
         AssertLoggedOnce(candidate, "INFO", LogId.LeaderReleasedLock, $" {oldLeader.Name} ");

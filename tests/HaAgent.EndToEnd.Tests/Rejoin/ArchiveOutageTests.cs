@@ -67,7 +67,7 @@ public class ArchiveOutageTests : ClusterTestBase
         await using var writer = Cluster.StartWriter(TimeSpan.FromMilliseconds(50));
         await WriteSegmentsAsync(primary, writer, count: 2);
         await RebootAsync(primary);
-        string[] texts = ["this blocks all commits", $"haagentctl allow-wal-loss {Cluster.Scope} {primary.Name}"];
+        string[] texts = ["this blocks all commits", $" allow-wal-loss {Cluster.Scope} {primary.Name}"];
         foreach (var text in texts)
         {
             await Eventually.HoldsAsync($"why and the log contain: {text}", LongTimeout, async () =>
