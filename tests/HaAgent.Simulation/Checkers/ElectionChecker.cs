@@ -141,11 +141,17 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantJudge judge)
     }
 
     /// <summary>
-    /// Returns false if the node must not win regardless of its WAL position. That applies if the node is drained,
-    /// if its promotion has just failed, if its data was reverted, or if <c>/sync</c> has quorum 0 and omits it.
+    /// Returns false if the node must not win regardless of its WAL position. That applies if the node is drained or
+    /// tagged <c>nofailover</c>, if its promotion has just failed, if its data was reverted, or if <c>/sync</c> has
+    /// quorum 0 and omits it.
     /// </summary>
     public bool IsEligible(SimNode node)
     {
+        if ((bool?)node.LocalSettings.Tags?["nofailover"] == true)
+        {
+            return false;
+        }
+
         var mayAbstain = cluster.World.Time.Now < _mayAbstainUntil.GetValueOrDefault(node);
         if (mayAbstain || cluster.Operations.State.IsDrained(new(node.Name)) || node.Server.Directory.IsReverted)
         {
