@@ -336,7 +336,10 @@ internal sealed class TestServer : IAsyncDisposable
             await Eventually.HoldsAsync("all server processes have exited", WaitTimeout, () =>
                 ProcScan.FindServerProcesses(Directory.GetDirectories(RootDirectory)).Count == 0
             );
-            Directory.Delete(RootDirectory, recursive: true);
+
+            // An agent does not wait for a background deletion when it exits, so one may still run in this process.
+            // Unlike Directory.Delete, rm accepts that entries disappear.
+            (await CommandRunner.RunAsync("rm", ["-rf", RootDirectory], WaitTimeout)).EnsureSuccess();
         }
     }
 }
