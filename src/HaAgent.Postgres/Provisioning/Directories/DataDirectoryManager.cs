@@ -288,31 +288,14 @@ internal sealed class DataDirectoryManager(ServerStorage context)
         }
     }
 
-    /// <summary>
-    /// Returns whether the directory that the creation marker calls incomplete may be older than the creation, or a
-    /// server has run in it.
-    /// </summary>
+    /// <summary>Returns whether the directory that the creation marker calls incomplete may hold usable data.</summary>
     /// <remarks>
-    /// The marker is outside the directory, so it remains if an operator mounts or copies other data there. Only a
-    /// postmaster writes <c>postmaster.opts</c>, and backup tools omit that file.
+    /// The marker is outside the directory, so it remains if an operator mounts or copies other data there. Backup
+    /// tools write the control file last, so an interrupted copy lacks it.
     /// </remarks>
     private bool MayHoldClientData() =>
         context.CreationMarker.ServerHasAcceptedConnections
-        || MayBeOlderThanCreation()
-        || (
-            _reader.Read() is DataDirectory.Initialized { HasBackupLabel: false } or DataDirectory.Unreadable
-            && UnixFileSystem.Exists(Path.Combine(context.DataDirectory, "postmaster.opts"))
-        );
-
-    private bool MayBeOlderThanCreation()
-    {
-        // File times come from a coarse clock, which can be in the previous second.
-        const int ToleranceSeconds = 1;
-        var controlFile = Path.Combine(context.DataDirectory, PgControlFile.RelativePath);
-        return UnixFileSystem.GetBirthUnixSeconds(controlFile) is { } birth
-            ? birth + ToleranceSeconds < context.CreationMarker.StartedAt
-            : UnixFileSystem.Exists(controlFile); // The file system does not record when a file was created.
-    }
+        || UnixFileSystem.Exists(Path.Combine(context.DataDirectory, PgControlFile.RelativePath));
 
     /// <summary>
     /// Returns an error message if a tablespace directory contains files that do not belong to this server, such as

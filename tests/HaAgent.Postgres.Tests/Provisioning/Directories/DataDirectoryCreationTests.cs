@@ -2,8 +2,10 @@ using System.Text.Json.Nodes;
 using HaAgent.Model.Server;
 using HaAgent.Postgres.Configuration.Preflight;
 using HaAgent.Postgres.Configuration.Settings;
+using HaAgent.Postgres.Server.Control;
 using HaAgent.Shared.Servers;
 using HaAgent.Testing;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests.Provisioning.Directories;
 
@@ -121,18 +123,21 @@ public class DataDirectoryCreationTests
     }
 
     [Fact]
-    public async Task MovesDataAside_WhenItIsOlderThanTheInterruptedCreation()
+    public async Task KeepsBackup_WhenItIsCopiedInAfterAnInterruptedCreation()
     {
-        await using var a = await TestServer.OpenAsync();
-        TestServer.AssertSucceeded(await a.Server.InitializeAsync(TestServer.Cancellation));
-        var later = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeSeconds();
-        new SidecarFile(a.Options, "creating").Write(FormattableString.Invariant($"basebackup\n{later}\n"));
+        await using var a = await TestServer.StartPrimaryAsync();
+        await using var backup = await TestServer.OpenAsync("backup", rootDirectory: a.RootDirectory);
+        TestServer.AssertSucceeded(await backup.Server.CreateReplicaAsync(new(a.Upstream), TestServer.Cancellation));
+        await using var b = await TestServer.OpenAsync("b", rootDirectory: a.RootDirectory);
+        new CreationMarker(b.Options).Write("basebackup");
+        string[] arguments = ["-aT", backup.Options.DataDirectory, b.Options.DataDirectory];
+        (await CommandRunner.RunAsync("cp", arguments, TestServer.WaitTimeout)).EnsureSuccess();
 
         TestServer.AssertSucceeded(
-            await a.Server.DiscardDataDirectoryAsync(DiscardReason.CreationFailed, TestServer.Cancellation)
+            await b.Server.DiscardDataDirectoryAsync(DiscardReason.CreationFailed, TestServer.Cancellation)
         );
 
-        Assert.True(File.Exists(Path.Combine(a.Options.DataDirectory + ".failed", "PG_VERSION")));
+        Assert.True(File.Exists(Path.Combine(b.Options.DataDirectory + ".failed", "backup_label")));
     }
 
     [Fact]
