@@ -242,16 +242,33 @@ public class NodeStateTransitionTests
         );
     }
 
-    [Fact]
-    public void KeepsDeadlineOfLease_WhenPauseEndsJustBeforeIt()
+    [Theory]
+    [InlineData(27)]
+    [InlineData(29)] // The guard's deadline has passed.
+    public void KeepsDeadlineOfLease_WhenPauseEndsJustBeforeLeaseExpires(int ageSeconds)
     {
-        var lease = LeaseTimes.From(Given.Now - TimeSpan.FromSeconds(27), TimeSpan.FromSeconds(30));
+        var lease = LeaseTimes.From(Given.Now - TimeSpan.FromSeconds(ageSeconds), TimeSpan.FromSeconds(30));
         var given = Given
             .Primary()
             .WithAuthority(new WriteAuthority.Lease(lease))
             .WithState(s => s.With(new() { WasPaused = true }));
 
         Assert.Equal(new WriteAuthority.Provisional(lease.GuardAt), StateAfter.Readings(given).Leadership.Authority);
+    }
+
+    [Fact]
+    public void AllowsOneAttemptWithoutLease_WhenLeaseHasExpiredInPause()
+    {
+        var lease = LeaseTimes.From(Given.Now - TimeSpan.FromSeconds(31), TimeSpan.FromSeconds(30));
+        var given = Given
+            .Primary()
+            .WithAuthority(new WriteAuthority.Lease(lease))
+            .WithState(s => s.With(new() { WasPaused = true }));
+
+        var leadership = StateAfter.Readings(given).Leadership;
+
+        Assert.Equal(new WriteAuthority.Provisional(Given.Now + TimeSpan.FromSeconds(10)), leadership.Authority);
+        Assert.True(leadership.LeaseId.IsNone);
     }
 
     [Fact]

@@ -27,7 +27,7 @@ public sealed record LeadershipState
     /// <summary>The write authority, ignoring pause mode.</summary>
     public WriteAuthority Authority { get; internal init; } = new WriteAuthority.None();
 
-    /// <summary>The DCS ID of the last confirmed lease; none if there was none, or if a pause outlasted it.</summary>
+    /// <summary>The DCS ID of the last confirmed lease; none if there was none, or if it expired in a pause.</summary>
     public LeaseId LeaseId { get; internal init; }
 
     /// <summary>The timing settings of the DCS client; null until the loop has configured the client.</summary>
@@ -123,13 +123,13 @@ public sealed record LeadershipState
     /// authority for one attempt to obtain a lease.
     /// </summary>
     /// <remarks>
-    /// A lease that still keeps the other members out limits the attempt. Otherwise the primary has already outlasted
-    /// its lease during the pause, and the attempt does not rely on one.
+    /// A lease that still keeps the other members out limits the attempt. If the lease has expired during the pause,
+    /// the primary already runs without one, and the attempt gets the whole timeout.
     /// </remarks>
     internal LeadershipState WithPauseEnded(Instant at, TimeSpan timeout)
     {
         var renewing = this with { RenewAt = at };
-        return Authority is WriteAuthority.Lease && at < Authority.GuardAt
+        return Authority is WriteAuthority.Lease && !Authority.HasExpired(at)
             ? renewing.WithProvisionalAuthority(Instant.Min(at + timeout, Authority.GuardAt))
             : renewing.WithProvisionalAuthority(at + timeout) with
             {
