@@ -189,6 +189,26 @@ public class ReplicaRuleTests
     }
 
     [Fact]
+    public void SynchronousStandbyYieldsForOneTtl_WhenManualFailoverNamesAsynchronousOne()
+    {
+        var given = Given
+            .Replica("c")
+            .WithSyncStandbys(quorum: 0, "c")
+            .WithFailoverRequest("", "b")
+            .WithLeaderLost(LockEndCause.Released)
+            .WithUnreachablePeer("a");
+        var oneTtlAgo = Given.Now - TimeSpan.FromSeconds(30);
+
+        given.AssertDecision<Decision.PollPeers>(ReasonId.PollingPeers);
+        given.WithPeer("b", DefaultLsn).AssertDecision<Decision.Wait>(ReasonId.YieldingToRequestedCandidate);
+        given.WithUnreachablePeer("b").AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
+        given
+            .WithPeer("b", DefaultLsn)
+            .WithState(s => s.With(new() { RegisteredSince = oneTtlAgo, Loss = s.Dcs.Loss! with { At = oneTtlAgo } }))
+            .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
+    }
+
+    [Fact]
     public void ComparesTimelines_OnlyWhenCheckTimelineIsOn()
     {
         var behind = Given

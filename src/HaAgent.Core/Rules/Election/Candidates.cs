@@ -61,10 +61,7 @@ internal static class Candidates
         return [.. candidates.Values];
     }
 
-    /// <summary>
-    /// Returns the other candidates except those that synchronous mode excludes. An election waits for responses only
-    /// from the returned members.
-    /// </summary>
+    /// <summary>Returns the other candidates except those that synchronous mode excludes.</summary>
     public static ImmutableArray<PeerAddress> GetElectable(NodeView view) =>
         GetOthers(view).RemoveAll(peer => SyncElection.MayLackCommits(view, peer.Name));
 
@@ -131,14 +128,19 @@ internal static class Candidates
         && view.At < reading.PolledAt + PollTimeout + MaxResponseAge;
 
     /// <summary>
-    /// Returns whether the election can be decided: the local server and all electable peers have been polled at or
-    /// after <paramref name="since"/>. A poll that failed also counts. The previous leader is skipped after
-    /// <see cref="GetFormerLeaderTimeout"/>.
+    /// Returns whether the election can be decided: the local server, all electable peers and the candidate of a manual
+    /// failover have been polled at or after <paramref name="since"/>. A poll that failed also counts. The previous
+    /// leader is skipped after <see cref="GetFormerLeaderTimeout"/>.
     /// </summary>
     public static bool HaveAllBeenPolled(NodeView view, Instant since)
     {
         var formerLeader = view.State.Dcs.Loss?.Leader ?? NodeName.None;
         var members = GetElectable(view);
+        if (view.GetFailoverRequest() is { IsSwitchover: false } request)
+        {
+            members = members.AddRange(GetOthers(view).Where(peer => peer.Name == request.Candidate));
+        }
+
         return view.Postgres.Sql is SqlReading.Answered sql
             && sql.QueriedAt >= since
             && AreFresh(

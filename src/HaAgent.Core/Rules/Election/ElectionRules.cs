@@ -417,13 +417,20 @@ internal static class ElectionRules
             return false;
         }
 
+        // A manual failover may name a member that could not win an election, such as an asynchronous standby. The wait
+        // for it is limited, because it may be unable to acquire the lock.
+        if (!request.IsSwitchover)
+        {
+            return Candidates.IsRelevant(view, reading) || !view.IsLeaderlessForTtl();
+        }
+
         // A switchover candidate with less WAL or an outdated timeline does not win an election, so this node must not
         // yield to such a candidate. Otherwise neither would take the lock.
         var isBehind =
             peer.Position < view.Position()
             || (peer.Timeline.IsKnown && peer.Timeline < Candidates.GetRequiredTimeline(view))
             || AbandonedBranch.Contains(view, request.Candidate, peer.Timeline, peer.Position);
-        return Candidates.IsRelevant(view, reading) && !(request.IsSwitchover && isBehind);
+        return Candidates.IsRelevant(view, reading) && !isBehind;
     }
 
     private static CandidateRanking.RankingResult RankCandidates(NodeView view)
