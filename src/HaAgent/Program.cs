@@ -93,7 +93,7 @@ internal static class Program
         {
             var arguments = AgentArguments.Parse(args, out var error) ?? throw new ConfigurationException(error);
 
-            // The running agent can stay, so the new one must not depend on adopting the server.
+            // Refuse the restart on any problem, because the running agent can continue.
             var (options, _) = await LoadOptionsAsync(arguments, mayAdoptServer: false);
             await CheckDcsAccessAsync(options.Dcs, new SettingsSource(options, NullLogger.Instance).Current);
             return 0;

@@ -8,7 +8,7 @@ namespace HaAgent.Runtime.Effects;
 /// Waits until the leader of a standby cluster has received all WAL from the source cluster, which is the cluster that
 /// it replicates from. The wait happens before the standby leader is promoted.
 /// </summary>
-/// <param name="isSourceDemoted">See <see cref="SourceLossCheck.DescribePossibleLoss"/>.</param>
+/// <param name="isSourceDemoted">Whether the source is known to have no primary.</param>
 internal sealed class SourceCatchUp(IServerReplication postgres, TimeProvider clock, bool isSourceDemoted)
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(10);
@@ -60,7 +60,7 @@ internal sealed class SourceCatchUp(IServerReplication postgres, TimeProvider cl
     private static bool IsWorthRetrying(SourceSurvey survey)
     {
         // Do not wait only for an unreachable host. The proxy of a demoted source, for example, stays unreachable.
-        if (HasPrimary(survey) || SourceLossCheck.DescribePossibleLoss(survey, isSourceDemoted: true) is null)
+        if (HasPrimary(survey) || SourceLossCheck.DescribePossibleLoss(survey, ignoresUnreachableHosts: true) is null)
         {
             return false;
         }

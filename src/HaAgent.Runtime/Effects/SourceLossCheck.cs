@@ -15,12 +15,12 @@ namespace HaAgent.Runtime.Effects;
 internal static class SourceLossCheck
 {
     /// <summary>Describes why commits could be lost.</summary>
-    /// <param name="isSourceDemoted">
-    /// Whether the source is known to have no primary. Otherwise an unreachable host may be one, even if a standby of
-    /// the source responds, because that standby may be cut off too.
+    /// <param name="ignoresUnreachableHosts">
+    /// Whether to assume that no unreachable host is a primary. A response from a standby of the source does not show
+    /// that, because the standby may be cut off too.
     /// </param>
     /// <returns>Text for the operator; null if the local server has every commit.</returns>
-    public static string? DescribePossibleLoss(SourceSurvey survey, bool isSourceDemoted)
+    public static string? DescribePossibleLoss(SourceSurvey survey, bool ignoresUnreachableHosts)
     {
         if (FindHost(survey, RemoteServerState.Primary) is { } primary)
         {
@@ -39,7 +39,7 @@ internal static class SourceLossCheck
             return $"the source {ahead.Address.Name} has WAL that has not arrived ({position})";
         }
 
-        if (FindPossiblePrimary(survey, isSourceDemoted) is { } host)
+        if (FindPossiblePrimary(survey, ignoresUnreachableHosts) is { } host)
         {
             return $"the source {host.Address.Name} cannot be queried, so a loss cannot be ruled out ({host.Error})";
         }
@@ -62,9 +62,9 @@ internal static class SourceLossCheck
     /// Returns a host that cannot be queried and so may be running as primary, even if the local WAL ends with a
     /// shutdown checkpoint. Returns null if there is no such host.
     /// </summary>
-    private static SourceHost? FindPossiblePrimary(SourceSurvey survey, bool isSourceDemoted) =>
+    private static SourceHost? FindPossiblePrimary(SourceSurvey survey, bool ignoresUnreachableHosts) =>
         FindHost(survey, RemoteServerState.Rejected)
-        ?? (isSourceDemoted ? null : FindHost(survey, RemoteServerState.Unreachable));
+        ?? (ignoresUnreachableHosts ? null : FindHost(survey, RemoteServerState.Unreachable));
 
     private static string DescribeMissingShutdown(SourceSurvey survey)
     {

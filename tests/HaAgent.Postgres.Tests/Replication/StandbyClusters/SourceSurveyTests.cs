@@ -58,6 +58,6 @@ public class SourceSurveyTests
     private static async Task<string?> DescribeLossAsync(TestServer standby, TestServer source) =>
         SourceLossCheck.DescribePossibleLoss(
             await standby.Server.SurveySourceAsync(source.Upstream, TestServer.Cancellation),
-            isSourceDemoted: false
+            ignoresUnreachableHosts: false
         );
 }
