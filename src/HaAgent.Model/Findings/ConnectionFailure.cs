@@ -5,6 +5,7 @@ namespace HaAgent.Model.Findings;
 public sealed record ConnectionFailure(string Cause, string Advice, bool IsUnreachable = false)
 {
     private const string Network = "Check the firewall, the network, and the address on which the server listens.";
+    private const string Listener = "Check that the service runs, the address on which it listens, and the firewall.";
     private const string Role = "Check the role on the primary, and postgresql.authentication on this member.";
 
     /// <summary>The first match wins. The numbers are SQLSTATE codes, which do not depend on the language.</summary>
@@ -19,7 +20,7 @@ public sealed record ConnectionFailure(string Cause, string Advice, bool IsUnrea
             new("the role lacks a privilege", "Grant it EXECUTE on pg_ls_dir, pg_stat_file and pg_read_binary_file.")
         ),
         (["DNS lookup", "SRV lookup"], new("the host name is not resolved", "Check the name and DNS.", true)),
-        (["refused"], new("the connection is refused (no server listens, or a firewall rejects it)", Network, true)),
+        (["refused"], new("the connection is refused (no server listens, or a firewall rejects it)", Listener, true)),
         (["No route", "is unreachable"], new("there is no route to the host", Network, true)),
         (
             ["TLS ", "SSL ", "certificate", "certfile"],
