@@ -40,7 +40,10 @@ public class LogMessageTests : ClusterTestBase
         // The remaining members rightly report those that have been stopped. The finding depends on whether the key
         // of the stopped member has expired yet.
         Assert.All(Cluster.Nodes.SelectMany(ReadWarnings), entry =>
-            Assert.True(entry.Is(LogId.Finding), entry.Message)
+            Assert.True(
+                entry.IsFinding(FindingCatalog.MemberMissing) || entry.IsFinding(FindingCatalog.PeerUnreachable),
+                entry.Message
+            )
         );
         Assert.All(Cluster.Nodes, node => Assert.Empty(FindLines(node, "after failure")));
         AssertLoggedOnce(candidate, "INFO", LogId.LeaderReleasedLock, $" {oldLeader.Name} ");

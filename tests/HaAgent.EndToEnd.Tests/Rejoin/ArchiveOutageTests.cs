@@ -76,6 +76,7 @@ public class ArchiveOutageTests : ClusterTestBase
             );
         }
 
+        Assert.Matches(@"haagentctl (-c \S+ )?allow-wal-loss ", (await Cluster.Ctl.RunAsync(["why"])).Out);
         (await Cluster.Ctl.RunAsync(["allow-wal-loss", Cluster.Scope, primary.Name, "--force"])).EnsureSuccess();
 
         await writer.WaitForCommitAsync(LongTimeout);

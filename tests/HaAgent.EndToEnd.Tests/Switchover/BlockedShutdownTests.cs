@@ -15,9 +15,6 @@ public class BlockedShutdownTests : ClusterTestBase
     /// <summary>Shorter than the minute that PostgreSQL would wait, but long enough for a busy machine.</summary>
     private static readonly TimeSpan SwitchoverTimeout = TimeSpan.FromSeconds(40);
 
-    /// <summary>A restart gives an archiver that could leave a partial file 70 s to make progress.</summary>
-    private static readonly TimeSpan RestartTimeout = TimeSpan.FromMinutes(2);
-
     [Fact]
     public async Task SwitchesOverAndKeepsRows_WhenArchiverAndReplicaHang()
     {
@@ -42,7 +39,9 @@ public class BlockedShutdownTests : ClusterTestBase
                 .GetPostgresProcesses()
                 .Any(process => process.Title.Contains("archiver archiving", StringComparison.Ordinal))
         );
-        await RestartAsync(oldLeader);
+        var restarted = await oldLeader.Rest.PostAsync("/restart", []);
+        Assert.Equal((200, "restarted successfully"), (restarted.StatusCode, restarted.Body));
+        await Cluster.WaitForReplicasAsync(2, LongTimeout);
 
         using (SuspendedProcess.SuspendWalReceiver(hung))
         {
@@ -72,18 +71,6 @@ public class BlockedShutdownTests : ClusterTestBase
         );
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);
         await AssertNoSplitBrainAsync();
-    }
-
-    private async Task RestartAsync(TestNode node)
-    {
-        var postmaster = node.FindPostmasterPid();
-        var request = node.Rest.PostAsync("/restart", []); // The client's timeout is shorter than the restart.
-        await Eventually.HoldsAsync("the server has restarted", RestartTimeout, () =>
-            node.FindPostmasterPid() is { } pid && pid != postmaster
-        );
-        await request;
-        await Cluster.WaitForLeaderAsync(node, LongTimeout);
-        await Cluster.WaitForReplicasAsync(2, LongTimeout);
     }
 
     private async Task AssertReportsBacklogAsync(TestNode node)

@@ -35,7 +35,8 @@ public sealed class RestClient : IDisposable
         _http = new HttpClient(handler)
         {
             BaseAddress = new Uri($"{(certificates is null ? "http" : "https")}://{address}:{port}"),
-            Timeout = TimeSpan.FromSeconds(60),
+            // A restart can wait 70 s for a hung archiver.
+            Timeout = TimeSpan.FromMinutes(2),
         };
     }
 
