@@ -12,7 +12,9 @@ public class NativeExecutableTests : ClusterTestBase
     /// <summary>Arguments for <c>env</c> that create an environment in which no .NET SDK can be found.</summary>
     private static readonly string[] NoSdkEnvArguments = ["-i", "PATH=/usr/bin:/bin", "HOME=/nonexistent"];
 
-    private const int MaxResidentMebibytes = 64;
+    /// <summary>More than half of the resident memory is the executable's file, which the kernel can reclaim.</summary>
+    private const int MaxResidentMebibytes = 72;
+    private const int MaxAnonymousMebibytes = 32;
 
     /// <summary>Generous, because cold caches on a busy machine increase even the CPU time.</summary>
     private static readonly TimeSpan MaxCpuTimePerCycle = TimeSpan.FromMilliseconds(50);
@@ -45,7 +47,7 @@ public class NativeExecutableTests : ClusterTestBase
 
     /// <summary>Detects large regressions. <c>./build.sh bench footprint</c> measures the actual use.</summary>
     [Fact]
-    public async Task IdleLeaderUsesAtMost64MiBAnd50MsOfCpuPerCycle()
+    public async Task IdleLeaderStaysWithinMemoryAndCpuLimits()
     {
         var leader = await StartAsync(new ClusterOptions { UseWitness = false });
         Assert.Equal(200, await leader.Rest.CheckHealthAsync("/primary"));
@@ -61,7 +63,8 @@ public class NativeExecutableTests : ClusterTestBase
         await WaitForHeartbeatsAsync(leader, Cycles);
         var used = (leader.GetProcessorTime() - before) / Cycles;
         Assert.True(used < MaxCpuTimePerCycle, $"The agent used {used} of CPU time per cycle.");
-        Assert.InRange(ReadResidentMebibytes(leader.Agent.Pid), 1, MaxResidentMebibytes);
+        Assert.InRange(ReadMebibytes(leader.Agent.Pid, "VmRSS:"), 1, MaxResidentMebibytes);
+        Assert.InRange(ReadMebibytes(leader.Agent.Pid, "RssAnon:"), 1, MaxAnonymousMebibytes);
         await AssertWritableAsync(leader.Name);
     }
 
@@ -76,9 +79,9 @@ public class NativeExecutableTests : ClusterTestBase
         int CountHeartbeats() => leader.CountLogged(LogId.Heartbeat, "no action");
     }
 
-    private static double ReadResidentMebibytes(int pid)
+    private static double ReadMebibytes(int pid, string field)
     {
-        var line = File.ReadLines($"/proc/{pid}/status").First(l => l.StartsWith("VmRSS:", StringComparison.Ordinal));
+        var line = File.ReadLines($"/proc/{pid}/status").First(l => l.StartsWith(field, StringComparison.Ordinal));
         return double.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture)
             / 1024;
     }

@@ -14,7 +14,7 @@ namespace HaAgent.EndToEnd.Tests.Rest;
 public class RestFloodTests : ClusterTestBase
 {
     private const int Connections = 1000;
-    private const int NativeLimitMegabytes = 100;
+    private const int NativeGrowthLimitMegabytes = 36;
     private const int ManagedGrowthLimitMegabytes = 100;
 
     private static readonly TimeProvider Clock = TimeProvider.System;
@@ -48,7 +48,7 @@ public class RestFloodTests : ClusterTestBase
         var minRemainingTtl = await FloodAsync(leader, () => Cluster.Dcs.GetRemainingTtlAsync(key));
 
         var peak = ReadMegabytes(leader, "VmHWM");
-        var limit = AgentBinaries.AreNative ? NativeLimitMegabytes : idle + ManagedGrowthLimitMegabytes;
+        var limit = idle + (AgentBinaries.AreNative ? NativeGrowthLimitMegabytes : ManagedGrowthLimitMegabytes);
         var leaseLimit = TimeSpan.FromSeconds(Options.TtlSeconds - Options.LoopWaitSeconds - 2); // etcd rounds down
         TestArtifacts.RecordMeasurement(
             "flood, resident memory",
