@@ -18,6 +18,7 @@ using HaAgent.Model.Values;
 using HaAgent.Operations;
 using HaAgent.Operations.Execution;
 using HaAgent.Runtime.Loop;
+using HaAgent.Runtime.Ports;
 using HaAgent.Runtime.Requests;
 using HaAgent.Runtime.Status;
 using HaAgent.Simulation.Consul;
@@ -95,12 +96,17 @@ internal sealed class SimAgent
         _loopContext = new(Process);
         Requests = new(_clock);
         _postgres = environment.AttachToServer(Process, _clock);
+        StatusCache.Published += TrackFloatingIp;
         StatusCache.Published += OnPublished;
         _loopContext.Start(Run);
     }
 
     public SimProcess Process { get; }
     public StatusCache StatusCache { get; } = new();
+
+    /// <summary>Whether this agent has removed the floating IP address, and has not taken it since.</summary>
+    public bool HasRemovedFloatingIp { get; private set; }
+
     public RequestQueue Requests { get; }
 
     /// <summary>The wall-clock time on the agent's host.</summary>
@@ -258,6 +264,14 @@ internal sealed class SimAgent
             IsBoundByPromise = status.Decision.Reason.Id == ReasonId.FailsafePromiseActive,
         };
     }
+
+    private void TrackFloatingIp(NodeStatus status) =>
+        HasRemovedFloatingIp = status.FloatingIpClaim.Action switch
+        {
+            FloatingIpAction.Remove or FloatingIpAction.Prepare => true,
+            FloatingIpAction.Hold => false,
+            _ => HasRemovedFloatingIp,
+        };
 
     private void OnPublished(NodeStatus status)
     {

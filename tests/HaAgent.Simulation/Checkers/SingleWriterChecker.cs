@@ -60,5 +60,6 @@ internal sealed class SingleWriterChecker(SimCluster cluster, InvariantJudge jud
 
     /// <summary>Returns whether the node's last claim, without the extension of a pause, is still in effect.</summary>
     private static bool ClaimsFloatingIp(SimNode node) =>
-        node.Agent?.StatusCache.Latest?.FloatingIpClaim.Until.Ticks - node.Host.Boottime > ClockDriftTolerance.Ticks;
+        node.Agent is { HasRemovedFloatingIp: false, StatusCache.Latest.FloatingIpClaim: var claim }
+        && claim.Until.Ticks - node.Host.Boottime > ClockDriftTolerance.Ticks;
 }
