@@ -186,7 +186,7 @@ internal static class PreconditionRules
             return null;
         }
 
-        // This needs no running primary, because the job only renames a directory that may hold usable data.
+        // The agent created this directory and it has never served the cluster, so removing it loses no data.
         var job = new JobSpec.Discard(DiscardReason.CreationFailed, Leader: null);
         return JobDecisions.StartRepair(view, job, ReasonId.DirectoryIncomplete)
             ?? JobDecisions.WaitForRepairBackoff(view, ReasonId.RepairBackoff);

@@ -223,7 +223,7 @@ internal sealed class DataDirectoryManager(ServerStorage context)
             }
         }
 
-        RemoveOrMoveAside(reason);
+        RemoveOrMoveAside(reason, replaced, cancellationToken);
         context.RewindMarker.Remove();
         ClearRecordedTablespaces();
         context.CreationMarker.Remove();
@@ -264,11 +264,12 @@ internal sealed class DataDirectoryManager(ServerStorage context)
         return true;
     }
 
-    private void RemoveOrMoveAside(DiscardReason reason)
+    private void RemoveOrMoveAside(DiscardReason reason, ReplacedData replaced, CancellationToken cancellationToken)
     {
         switch (reason)
         {
             case DiscardReason.CreationFailed when context.CreationMarker.Exists && !MayHoldClientData():
+                KeepBaseBackup(replaced, cancellationToken);
                 Remove("its creation failed");
                 break;
             case DiscardReason.CreationFailed:
@@ -288,14 +289,44 @@ internal sealed class DataDirectoryManager(ServerStorage context)
         }
     }
 
-    /// <summary>Returns whether the directory that the creation marker calls incomplete may hold usable data.</summary>
+    /// <summary>
+    /// Keeps a complete base backup like the old data of a rebuild. It is usually the result of the interrupted
+    /// creation, but looks the same if an operator has copied it here since.
+    /// </summary>
+    private void KeepBaseBackup(ReplacedData replaced, CancellationToken cancellationToken)
+    {
+        if (_reader.Read() is DataDirectory.Initialized { HasBackupLabel: true } backup)
+        {
+            var linked = GetExclusiveLinkedDirectories();
+            replaced.KeepIfPossible(linked, backup.SystemIdentifier, leavesOriginals: false, cancellationToken);
+        }
+    }
+
+    /// <summary>
+    /// Returns whether the directory that the creation marker calls incomplete may be older than the creation, or a
+    /// server has run in it.
+    /// </summary>
     /// <remarks>
-    /// The marker is outside the directory, so it remains if an operator mounts or copies other data there. Backup
-    /// tools write the control file last, so an interrupted copy lacks it.
+    /// The marker is outside the directory, so it remains if an operator mounts or copies other data there. Only a
+    /// postmaster writes <c>postmaster.opts</c>, and backup tools omit that file.
     /// </remarks>
     private bool MayHoldClientData() =>
         context.CreationMarker.ServerHasAcceptedConnections
-        || UnixFileSystem.Exists(Path.Combine(context.DataDirectory, PgControlFile.RelativePath));
+        || MayBeOlderThanCreation()
+        || (
+            _reader.Read() is DataDirectory.Initialized { HasBackupLabel: false } or DataDirectory.Unreadable
+            && UnixFileSystem.Exists(Path.Combine(context.DataDirectory, "postmaster.opts"))
+        );
+
+    private bool MayBeOlderThanCreation()
+    {
+        // File times come from a coarse clock, which can be in the previous second.
+        const int ToleranceSeconds = 1;
+        var controlFile = Path.Combine(context.DataDirectory, PgControlFile.RelativePath);
+        return UnixFileSystem.GetBirthUnixSeconds(controlFile) is { } birth
+            ? birth + ToleranceSeconds < context.CreationMarker.StartedAt
+            : UnixFileSystem.Exists(controlFile); // The file system does not record when a file was created.
+    }
 
     /// <summary>
     /// Returns an error message if a tablespace directory contains files that do not belong to this server, such as

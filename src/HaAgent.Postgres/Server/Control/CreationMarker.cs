@@ -1,3 +1,4 @@
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Configuration.Settings;
 
 namespace HaAgent.Postgres.Server.Control;
@@ -8,10 +9,10 @@ namespace HaAgent.Postgres.Server.Control;
 /// creation, the agent deletes the directory's contents only if the marker exists (S5 in docs/develop/invariants.md).
 /// The marker is outside the directory because pg_basebackup requires an empty target.
 /// <para>
-/// The first line names the creation method. Further lines list the tablespace directories that were empty before the
-/// creation. Once the server has accepted connections, the line <c>served</c> replaces all but the first line. If the
-/// creation fails after that point, the data directory is moved aside instead of deleted, because it may hold client
-/// data.
+/// The first line names the creation method, and the second its start in Unix seconds. Further lines list the
+/// tablespace directories that were empty before the creation. Once the server has accepted connections, the line
+/// <c>served</c> replaces all but the first line. If the creation fails after that point, the data directory is moved
+/// aside instead of deleted, because it may hold client data.
 /// </para>
 /// </remarks>
 internal sealed class CreationMarker(PostgresOptions options)
@@ -30,6 +31,9 @@ internal sealed class CreationMarker(PostgresOptions options)
 
     public bool ServerHasAcceptedConnections => Lines.Contains(AcceptedConnectionsLine);
 
+    /// <summary>When the creation began, in Unix seconds; null if that is not recorded.</summary>
+    public long? StartedAt => Digits.TryParse(Lines.FirstOrDefault(), out long seconds) ? seconds : null;
+
     /// <summary>
     /// The tablespace directories that were empty or missing before the creation began. Everything in them was
     /// therefore written by the creation.
@@ -46,7 +50,7 @@ internal sealed class CreationMarker(PostgresOptions options)
     /// <exception cref="IOException">The marker cannot be written. The creation must not start.</exception>
     public void Write(string method, params IEnumerable<string> tablespaces)
     {
-        var text = method + "\n";
+        var text = FormattableString.Invariant($"{method}\n{TimeProvider.System.GetUtcNow().ToUnixTimeSeconds()}\n");
         foreach (var directory in tablespaces.Where(directory => !directory.Contains('\n', StringComparison.Ordinal)))
         {
             text += text.Length + directory.Length < MaxLength ? directory + "\n" : "";

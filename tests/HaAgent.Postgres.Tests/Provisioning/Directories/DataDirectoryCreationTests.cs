@@ -1,7 +1,9 @@
 using System.Text.Json.Nodes;
 using HaAgent.Model.Server;
+using HaAgent.Platform.FileSystem;
 using HaAgent.Postgres.Configuration.Preflight;
 using HaAgent.Postgres.Configuration.Settings;
+using HaAgent.Postgres.Provisioning.Directories;
 using HaAgent.Postgres.Server.Control;
 using HaAgent.Shared.Servers;
 using HaAgent.Testing;
@@ -123,21 +125,39 @@ public class DataDirectoryCreationTests
     }
 
     [Fact]
+    public async Task MovesDataAside_WhenItIsOlderThanTheInterruptedCreation()
+    {
+        await using var a = await TestServer.OpenAsync();
+        TestServer.AssertSucceeded(await a.Server.InitializeAsync(TestServer.Cancellation));
+        var later = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeSeconds();
+        new SidecarFile(a.Options, "creating").Write(FormattableString.Invariant($"basebackup\n{later}\n"));
+
+        TestServer.AssertSucceeded(
+            await a.Server.DiscardDataDirectoryAsync(DiscardReason.CreationFailed, TestServer.Cancellation)
+        );
+
+        Assert.True(File.Exists(Path.Combine(a.Options.DataDirectory + ".failed", "PG_VERSION")));
+    }
+
+    [Fact]
     public async Task KeepsBackup_WhenItIsCopiedInAfterAnInterruptedCreation()
     {
         await using var a = await TestServer.StartPrimaryAsync();
         await using var backup = await TestServer.OpenAsync("backup", rootDirectory: a.RootDirectory);
         TestServer.AssertSucceeded(await backup.Server.CreateReplicaAsync(new(a.Upstream), TestServer.Cancellation));
         await using var b = await TestServer.OpenAsync("b", rootDirectory: a.RootDirectory);
+        var directory = b.Options.DataDirectory;
         new CreationMarker(b.Options).Write("basebackup");
-        string[] arguments = ["-aT", backup.Options.DataDirectory, b.Options.DataDirectory];
+        string[] arguments = ["-aT", backup.Options.DataDirectory, directory];
         (await CommandRunner.RunAsync("cp", arguments, TestServer.WaitTimeout)).EnsureSuccess();
 
         TestServer.AssertSucceeded(
             await b.Server.DiscardDataDirectoryAsync(DiscardReason.CreationFailed, TestServer.Cancellation)
         );
 
-        Assert.True(File.Exists(Path.Combine(b.Options.DataDirectory + ".failed", "backup_label")));
+        var hasBirthTimes = UnixFileSystem.GetBirthUnixSeconds(a.RootDirectory) is not null;
+        var kept = hasBirthTimes ? Assert.Single(KeptCopy.FindAll(directory)).Location : directory + ".failed";
+        Assert.True(File.Exists(Path.Combine(kept, "backup_label")));
     }
 
     [Fact]
