@@ -8,6 +8,7 @@ namespace HaAgent.EndToEnd.Tests.Support;
 internal sealed class SystemdHost : IAsyncDisposable
 {
     // Without systemd on the machine, systemd-nspawn uses the control group in which it was started.
+    // HAAGENT_TEST_RUN lets build.sh find the container after an interruption, because it outlives systemd-nspawn.
     private const string Boot = """
         unit=()
         if [[ ! -d /run/systemd/system ]]; then
@@ -17,6 +18,7 @@ internal sealed class SystemdHost : IAsyncDisposable
           done
         fi
         SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 SYSTEMD_NSPAWN_LOCK=0 exec systemd-nspawn --boot --machine "$1" \
+          --setenv="HAAGENT_TEST_RUN=${HAAGENT_TEST_RUN:-}" \
           --register=no "${unit[@]}" --console=read-only --link-journal=no --resolv-conf=off --timezone=off "${@:2}"
         """;
 
