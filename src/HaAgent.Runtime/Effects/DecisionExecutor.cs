@@ -214,9 +214,9 @@ internal sealed class DecisionExecutor(
 
     private static bool IsCausedByDcsOutage(NodeView view, Decision.Fence fence)
     {
-        // If the DCS guarantees less than ttl, the fence can be due before a read of the DCS has timed out.
-        var hasShortGuarantee = view.LeaseTerms.GetGuarantee(view.Settings.Ttl) < view.Settings.Ttl;
-        return view.IsDcsUnavailable() || (hasShortGuarantee && fence.Reason.Id == ReasonId.LeaseAboutToExpire);
+        // The fence can be due while the cached keys still count as current, for example if a read has succeeded since
+        // the last renewal.
+        return view.IsDcsUnavailable() || fence.Reason.Id == ReasonId.LeaseAboutToExpire;
     }
 
     private void Exit(NodeView view, Decision.Exit exit)

@@ -24,7 +24,7 @@ public sealed record JobEnded(
 public sealed record FenceStarted(bool IsStartTimeout, Instant At) : NodeEvent;
 
 /// <summary>Fencing has finished, and the server can no longer accept writes.</summary>
-/// <param name="DuringDcsOutage">Whether the DCS was unavailable.</param>
+/// <param name="DuringDcsOutage">Whether the DCS was unavailable, or did not renew the lease in time.</param>
 /// <param name="MayKeepLease">
 /// Whether this node is allowed to keep its lease, provided that the lease has not expired. True only if the server was
 /// fenced because its start or its promotion timed out, or the lease was about to expire.
