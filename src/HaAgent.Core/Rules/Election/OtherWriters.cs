@@ -297,6 +297,14 @@ internal static class OtherWriters
     /// <inheritdoc cref="IsThisReplicaConnected"/>
     private static bool IsOtherReplicaConnected(NodeView view, NodeName upstream, RemoteServerState? server)
     {
+        // The replicas have moved on to a later leader, and stay connected to it after its host is lost.
+        var followsLaterLeader =
+            view.State.Dcs.Loss is { } loss && loss.Leader != upstream && Follows(view, loss.Leader);
+        if (followsLaterLeader && server == RemoteServerState.Stopped)
+        {
+            return false;
+        }
+
         var streaming = Eligibility
             .GetFreshResponses(view)
             .Where(peer => peer.Answer is { IsStreaming: true, Tags.ReplicateFrom.IsNone: true });

@@ -68,6 +68,32 @@ public class OtherWritersTests
         Assert.Null(OtherWriters.FindObstacle(view, WriterCheck.ManualFailover));
     }
 
+    [Theory]
+    [InlineData("d", RemoteServerState.Stopped, true)]
+    [InlineData("d", RemoteServerState.Rejected, false)]
+    [InlineData("c", RemoteServerState.Stopped, false)]
+    public void IgnoresStreamingReplica_OnlyWhenStoppedPrimaryHadASuccessor(
+        string upstream,
+        RemoteServerState server,
+        bool cannotWrite
+    )
+    {
+        var following = FollowingA with { Follow = new(new(upstream), "postgres://" + upstream) };
+        var given = Candidate(server: server)
+            .WithLeaderLost(leader: "d")
+            .WithCluster(c =>
+                c with
+                {
+                    Status = c.Status with { Primary = new(A, "postgres://a") },
+                    Members = [.. c.Members.Select(m => m with { RunsHaAgent = true })],
+                }
+            )
+            .WithState(s => s.With(new() { AppliedConfiguration = following }))
+            .WithPeer("c", Given.DefaultLsn.Value, change: peer => peer with { IsStreaming = true });
+
+        Assert.Equal(cannotWrite, OtherWriters.Assess(given).Single(found => found.Member == A).CannotWrite);
+    }
+
     [Fact]
     public void NeverAcquiresLock_WhenServerReportsPrimary()
     {
