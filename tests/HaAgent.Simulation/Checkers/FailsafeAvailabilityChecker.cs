@@ -1,3 +1,4 @@
+using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Checkers;
@@ -10,6 +11,7 @@ internal sealed class FailsafeAvailabilityChecker(
 )
 {
     private readonly Dictionary<SimNode, TimeSpan> _lastDisturbedAt = [];
+    private readonly Dictionary<SimNode, SimAgent?> _lastAgent = [];
     private string? _leader;
 
     /// <summary>Called before each round of client writes.</summary>
@@ -22,7 +24,10 @@ internal sealed class FailsafeAvailabilityChecker(
         _leader = cluster.Leader ?? _leader;
         foreach (var node in cluster.Nodes)
         {
-            if (isDisturbed || !CanReachAllMembers(node) || !IsSteadyFailsafePrimary(node))
+            // An agent can be killed and replaced between two samples.
+            var isSteady = node.Agent == _lastAgent.GetValueOrDefault(node) && IsSteadyFailsafePrimary(node);
+            _lastAgent[node] = node.Agent;
+            if (isDisturbed || !CanReachAllMembers(node) || !isSteady)
             {
                 _lastDisturbedAt[node] = cluster.World.Time.Now;
             }
