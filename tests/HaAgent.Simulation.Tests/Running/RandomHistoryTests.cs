@@ -118,6 +118,7 @@ public class RandomHistoryTests
     {
         var report = new StringWriter();
         SimReportWriter.WriteSummary(batch, report);
+        report.WriteLine($"Failed seeds: {string.Join(", ", batch.Failed.Select(failed => failed.Seed))}");
         foreach (var failed in batch.Failed.Take(2))
         {
             SimReportWriter.WriteFailure(failed, report);
