@@ -21,7 +21,7 @@ internal enum Circumstance
     /// <summary>An operator has deleted or overwritten the leader key on which the node relied.</summary>
     KeyEdited,
 
-    /// <summary>At that edit, on etcd, the node's member key did not show a running primary yet.</summary>
+    /// <summary>At that edit, on etcd or Kubernetes, the node's member key showed no running primary yet.</summary>
     UnpublishedAtKeyEdit,
 
     /// <summary>The DCS was rolled back while the node relied on the lock.</summary>

@@ -213,9 +213,10 @@ internal sealed class GroundTruth(SimCluster cluster, FailoverRequestTracker fai
         {
             Mark(node, Circumstance.KeyEdited);
 
-            // On the other backends, the candidates wait for the end of the last renewal.
+            // On Consul and ZooKeeper, the candidates wait for the end of the last renewal. On Kubernetes, they do that
+            // only if the whole object is deleted: the removal of its annotation looks like a release.
             if (
-                cluster.Plan.Backend == SimBackend.Etcd
+                cluster.Plan.Backend is SimBackend.Etcd or SimBackend.Kubernetes
                 && !IsPublishedAsPrimary(node)
                 && !IsMarked(node, Circumstance.Deposed)
             )
