@@ -73,6 +73,7 @@ internal static class Excuses
         new("no copy of the slot", TimelinesAndSlots, 12, [LostSlot], LacksSlot),
         new("data may be outdated", OperatorNeeded, 45, [WaitsForFailover], WasDataOrDcsReplaced),
         new("diverged data kept", OperatorNeeded, 18, [WaitsForReinit], HasDiverged),
+        new("base backup unmounted", OperatorNeeded, 6, [WaitsForReinit], WasUnmountedWhileIncomplete),
         new("WAL removed", OperatorNeeded, 14, [NotStreaming], IsNeededWalRemovedEverywhere),
         new("second cluster", Restores, 10, [NotElected, NotStreaming], BelongsToOtherCluster),
     ];
@@ -117,6 +118,9 @@ internal static class Excuses
         breach.Node.Server.Directory is { Branch: { } branch, Flushed: var end }
         && truth.Cluster.LeaderNode?.Server.Directory is { Branch: { } leaderBranch, Flushed: var leaderEnd }
         && !leaderBranch.Includes(branch, end, leaderEnd);
+
+    private static bool WasUnmountedWhileIncomplete(GroundTruth _, Breach breach) =>
+        breach.Node.Server.Directory.WasUnmountedWhileIncomplete;
 
     private static bool IsNeededWalRemovedEverywhere(GroundTruth truth, Breach breach)
     {

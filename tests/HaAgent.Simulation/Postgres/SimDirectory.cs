@@ -134,6 +134,9 @@ internal sealed class SimDirectory
     /// <summary>True if this node's data was ever lost, replaced, reverted or rewound.</summary>
     public bool WasReplaced { get; set; }
 
+    /// <summary>True if the volume was unmounted during the creation of the present files.</summary>
+    public bool WasUnmountedWhileIncomplete { get; set; }
+
     public bool Contains(CommitAck ack) =>
         Branch is { } branch
         && (branch.Includes(ack.Branch, ack.Lsn, DamagedAt ?? Written) || branch.UpgradedFrom?.Contains(ack) == true);
@@ -187,7 +190,7 @@ internal sealed class SimDirectory
     public void Clear()
     {
         WasReplaced |= Branch is not null;
-        IsMovedAway = IsReverted = false;
+        IsMovedAway = IsReverted = WasUnmountedWhileIncomplete = false;
         Content = DirectoryContent.Empty;
         SystemIdentifier = CopyId = "";
         _state = ControlState.StartingUp;

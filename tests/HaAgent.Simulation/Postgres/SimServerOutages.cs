@@ -103,6 +103,7 @@ internal sealed class SimServerOutages(SimPostgresServer server)
         Instance?.Terminate("lost its data directory");
         server.Tool?.Exit("input/output error");
         _unmounted = server.Directory;
+        _unmounted.WasUnmountedWhileIncomplete = _unmounted.Content == DirectoryContent.Partial;
         server.ReplaceDirectory(
             new() { Inode = ++_inode, Content = unreadable ? DirectoryContent.Unreadable : DirectoryContent.Empty }
         );

@@ -36,31 +36,35 @@ internal sealed class RecoveryOperator(SimCluster cluster, InvariantJudge judge)
         if (cluster.LeaderNode is { Server.IsWritable: true } leader)
         {
             _leaderlessSince = null;
-            return TryReinitializeNewerNode(leader);
+            return TryReinitialize(leader);
         }
 
         _leaderlessSince ??= cluster.World.Time.Now;
         return cluster.World.Time.Now - _leaderlessSince >= ElectionTimeout && TryFailOver();
     }
 
-    private bool TryReinitializeNewerNode(SimNode leader)
+    private bool TryReinitialize(SimNode leader)
     {
-        var newer = cluster.Nodes.FirstOrDefault(node =>
-            ReportsNewerHistory(node)
+        var waiting = cluster.Nodes.FirstOrDefault(node =>
+            ReportsNeedForReinit(node)
             && judge.TryExcuse(new("L1", Symptom.WaitsForReinit, node, $"{node} does not follow {leader}"))
         );
-        if (newer is null || !_reinitialized.Add(newer))
+        if (waiting is null || !_reinitialized.Add(waiting))
         {
             return false;
         }
 
-        RecordAction("reinit", newer);
-        cluster.SendRequest(newer, new OperatorRequest.Reinitialize(Force: true, FromLeader: false));
+        RecordAction("reinit", waiting);
+        cluster.SendRequest(waiting, new OperatorRequest.Reinitialize(Force: true, FromLeader: false));
         return true;
     }
 
-    private static bool ReportsNewerHistory(SimNode node) =>
-        node.Agent?.StatusCache.Latest?.Problem?.Contains("newer than the leader", StringComparison.Ordinal) == true;
+    private static bool ReportsNeedForReinit(SimNode node) =>
+        node.Agent?.StatusCache.Latest?.Problem is { } problem
+        && (
+            problem.Contains("newer than the leader", StringComparison.Ordinal)
+            || problem.Contains("the data directory is invalid", StringComparison.Ordinal)
+        );
 
     private bool TryFailOver()
     {
