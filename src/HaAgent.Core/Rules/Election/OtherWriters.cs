@@ -100,14 +100,21 @@ internal static class OtherWriters
             return [];
         }
 
-        var lastLeader = view.State.Dcs.Loss?.Leader;
-        ServerAddress?[] servers =
-        [
-            lastLeader is { } name ? new(name, view.State.Dcs.LastWithLeader?.FindMember(name)?.ConnUrl) : null,
-            view.Cluster?.Status.Primary ?? GuessPrimary(view),
-        ];
+        ServerAddress?[] servers = [GetLastLeader(view), view.Cluster?.Status.Primary ?? GuessPrimary(view)];
         var known = servers.OfType<ServerAddress>().DefaultIfEmpty(UnknownPrimary);
         return [.. known.Where(server => server.Name != view.Self).DistinctBy(server => server.Name)];
+    }
+
+    private static ServerAddress? GetLastLeader(NodeView view)
+    {
+        var dcs = view.State.Dcs;
+        if (dcs.Loss is { Leader: var name })
+        {
+            return new(name, dcs.LastWithLeader?.FindMember(name)?.ConnUrl);
+        }
+
+        // A leader whose key was overwritten can rely on its lease for one more ttl.
+        return view.At < dcs.LeaderChangedAt + view.Settings.Ttl ? dcs.ReplacedLeader : null;
     }
 
     /// <summary>Patroni does not record the primary in <c>/status</c>, so only the upstream server is known.</summary>

@@ -118,6 +118,31 @@ public class OtherWritersTests
             .WithFailoverRequest("a", "b")
             .AssertDecision<Decision.PollPeers>(ReasonId.PollingPeers);
 
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(30, false)]
+    public void PollsReplacedLeaderForOneTtl_WhenLeaderKeyIsOverwritten(int ageSeconds, bool isPolled)
+    {
+        var before = Given.Replica().Build().Cluster!;
+        var after = before with
+        {
+            Leader = before.Leader! with { Name = new("b") },
+            Status = before.Status with { Primary = new(new("c"), "postgres://c") },
+        };
+        var changedAt = Given.Now - TimeSpan.FromSeconds(ageSeconds);
+        var given = Given
+            .Replica()
+            .WithCluster(_ => after)
+            .WithState(s =>
+                s with
+                {
+                    Dcs = s.Dcs.WithSnapshot(before, rollback: null).WithChangeTimes(after, changedAt),
+                }
+            );
+
+        Assert.Equal(isPolled, OtherWriters.GetServersToPoll(given).Any(server => server.Name == A));
+    }
+
     [Fact]
     public void PollsPrimaryFromStatusKey_WhenAgentHasNeverSeenALeader()
     {
