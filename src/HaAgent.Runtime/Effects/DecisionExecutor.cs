@@ -214,8 +214,8 @@ internal sealed class DecisionExecutor(
 
     private static bool IsCausedByDcsOutage(NodeView view, Decision.Fence fence)
     {
-        // The fence can be due while the cached keys still count as current, for example if a read has succeeded since
-        // the last renewal.
+        // Fencing can begin before the agent considers the DCS unavailable, for example if a read has succeeded since
+        // the last renewal of the lease.
         return view.IsDcsUnavailable() || fence.Reason.Id == ReasonId.LeaseAboutToExpire;
     }
 

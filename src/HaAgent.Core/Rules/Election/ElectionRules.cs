@@ -418,7 +418,7 @@ internal static class ElectionRules
         }
 
         // A manual failover may name a member that could not win an election, such as an asynchronous standby. The wait
-        // for it is limited, because it may be unable to acquire the lock.
+        // for such a member ends after one ttl, in case that member cannot acquire the lock.
         if (!request.IsSwitchover)
         {
             return Candidates.IsRelevant(view, reading) || !view.IsLeaderlessForTtl();

@@ -304,7 +304,8 @@ internal static class OtherWriters
     /// <inheritdoc cref="IsThisReplicaConnected"/>
     private static bool IsOtherReplicaConnected(NodeView view, NodeName upstream, RemoteServerState? server)
     {
-        // The replicas have moved on to a later leader, and stay connected to it after its host is lost.
+        // Peers do not report their upstream. If this node follows a later leader, assume that they do too: they
+        // report streaming until wal_receiver_timeout after that leader's host is lost.
         var followsLaterLeader =
             view.State.Dcs.Loss is { } loss && loss.Leader != upstream && Follows(view, loss.Leader);
         if (followsLaterLeader && server == RemoteServerState.Stopped)
