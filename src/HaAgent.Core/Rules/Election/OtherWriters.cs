@@ -304,21 +304,17 @@ internal static class OtherWriters
     /// <inheritdoc cref="IsThisReplicaConnected"/>
     private static bool IsOtherReplicaConnected(NodeView view, NodeName upstream, RemoteServerState? server)
     {
-        // Peers do not report their upstream. If this node follows a later leader, assume that they do too: they
-        // report streaming until wal_receiver_timeout after that leader's host is lost.
-        var followsLaterLeader =
-            view.State.Dcs.Loss is { } loss && loss.Leader != upstream && Follows(view, loss.Leader);
-        if (followsLaterLeader && server == RemoteServerState.Stopped)
-        {
-            return false;
-        }
-
-        var streaming = Eligibility
-            .GetFreshResponses(view)
-            .Where(peer => peer.Answer is { IsStreaming: true, Tags.ReplicateFrom.IsNone: true });
+        var streaming = Eligibility.GetFreshResponses(view).Where(peer => MayStreamFrom(peer.Answer, upstream));
         return server == RemoteServerState.Stopped
             ? streaming.Any(peer => HasWorkingWalReceiver(view, peer.Name, peer.Answer))
             : streaming.Any(peer => !(Follows(view, upstream) && peer.Answer.IsWalReceiverHung));
+    }
+
+    /// <remarks>Patroni does not report its upstream, so its tags must show whether it follows a primary.</remarks>
+    private static bool MayStreamFrom(PeerResponse.Answered replica, NodeName primary)
+    {
+        var areBothKnown = !replica.Upstream.IsNone && !primary.IsNone;
+        return replica.IsStreaming && (areBothKnown ? replica.Upstream == primary : replica.Tags.ReplicateFrom.IsNone);
     }
 
     /// <remarks>

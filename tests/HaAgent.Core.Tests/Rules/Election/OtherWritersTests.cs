@@ -69,17 +69,13 @@ public class OtherWritersTests
     }
 
     [Theory]
-    [InlineData("d", RemoteServerState.Stopped, true)]
-    [InlineData("d", RemoteServerState.Rejected, false)]
-    [InlineData("c", RemoteServerState.Stopped, false)]
-    public void IgnoresStreamingReplica_OnlyWhenStoppedPrimaryHadASuccessor(
-        string upstream,
-        RemoteServerState server,
-        bool cannotWrite
-    )
+    [InlineData("d", true)]
+    [InlineData("a", false)]
+    [InlineData("", false)]
+    public void IgnoresStreamingReplica_OnlyWhenItReportsAnotherUpstream(string upstreamOfPeer, bool cannotWrite)
     {
-        var following = FollowingA with { Follow = new(new(upstream), "postgres://" + upstream) };
-        var given = Candidate(server: server)
+        var following = FollowingA with { Follow = new(new("d"), "postgres://d") };
+        var given = Candidate(server: RemoteServerState.Stopped)
             .WithLeaderLost(leader: "d")
             .WithCluster(c =>
                 c with
@@ -89,7 +85,7 @@ public class OtherWritersTests
                 }
             )
             .WithState(s => s.With(new() { AppliedConfiguration = following }))
-            .WithPeer("c", Given.DefaultLsn.Value, change: peer => peer with { IsStreaming = true });
+            .WithPeer("c", Given.DefaultLsn.Value, change: peer => peer with { IsStreaming = true, Upstream = new(upstreamOfPeer) });
 
         Assert.Equal(cannotWrite, OtherWriters.Assess(given).Single(found => found.Member == A).CannotWrite);
     }
