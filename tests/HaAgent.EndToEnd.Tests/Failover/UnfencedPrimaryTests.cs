@@ -104,6 +104,9 @@ public class UnfencedPrimaryTests : DataLossTestBase
         await Eventually.HoldsAsync("the replica is cascaded", LongTimeout, async () =>
             await upstream.QueryAsync("SELECT state FROM pg_stat_replication") == "streaming"
         );
+        await Eventually.HoldsAsync("each replica reports its upstream", LongTimeout, async () =>
+            await ReadUpstreamAsync(upstream) == oldPrimary.Name && await ReadUpstreamAsync(cascaded) == upstream.Name
+        );
 
         await network.IsolateFromHostAsync(cascaded.Name, oldPrimary.Name);
         await oldPrimary.KillAgentAndGuardAsync();
@@ -123,6 +126,9 @@ public class UnfencedPrimaryTests : DataLossTestBase
         node.WriteConfiguration(node.Configuration with { LocalOverrides = new() { ["tags"] = tags } });
         Assert.True(node.Agent.Send(Signal.Hangup));
     }
+
+    private static async Task<string?> ReadUpstreamAsync(TestNode node) =>
+        (string?)(await node.Rest.GetStatusAsync())?["haagent"]?["upstream"];
 
     private static async Task<bool> ReportsHungReceiverAsync(TestNode node) =>
         (bool?)(await node.Rest.GetStatusAsync())?["haagent"]?["wal_receiver_hung"] == true;

@@ -85,7 +85,13 @@ public class OtherWritersTests
                 }
             )
             .WithState(s => s.With(new() { AppliedConfiguration = following }))
-            .WithPeer("c", Given.DefaultLsn.Value, change: peer => peer with { IsStreaming = true, Upstream = new(upstreamOfPeer) });
+            .WithPeer("c", Given.DefaultLsn.Value, change: peer =>
+                peer with
+                {
+                    IsStreaming = true,
+                    Upstream = new(upstreamOfPeer),
+                }
+            );
 
         Assert.Equal(cannotWrite, OtherWriters.Assess(given).Single(found => found.Member == A).CannotWrite);
     }

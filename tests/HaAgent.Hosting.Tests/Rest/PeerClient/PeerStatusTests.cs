@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using System.Text;
 using System.Text.Json;
 using HaAgent.Configuration.Options;
 using HaAgent.Core.State.Election;
@@ -280,6 +281,16 @@ public class PeerStatusTests
             PeerStatusParser.Parse("{\"state\": \"running\", \"role\": \"replica\"}"u8.ToArray())
         );
         Assert.Equal(new PeerResponse.Unreachable(PeerFailure.TimedOut), PeerStatusParser.Parse("<html>"u8.ToArray()));
+    }
+
+    [Theory]
+    [InlineData("""{"xlog": {}, "haagent": {"upstream": "n2"}}""", "n2")]
+    [InlineData("""{"xlog": {}}""", "")]
+    public void ParsesUpstream(string body, string upstream)
+    {
+        var response = PeerStatusParser.Parse(Encoding.UTF8.GetBytes(body));
+
+        Assert.Equal(new NodeName(upstream), Assert.IsType<PeerResponse.Answered>(response).Upstream);
     }
 
     private static CtlOptions WithCredentials(string user, string password) =>
