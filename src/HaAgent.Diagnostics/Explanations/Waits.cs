@@ -124,6 +124,8 @@ internal static class Waits
             or BehindReleasedLeader
             or PeerTlsFailed
             or PeerIsHealthier
+            or PeerIsInPreferredSite
+            or PeerHasHigherPriority
             or ReplayPaused => new WaitEnd.Deadline("ttl"),
             PeerHasMoreSlots or PeerHasLessToReplay or CrashHandoverPolling => new WaitEnd.Deadline("5 s"),
             WaitingForPeers
@@ -150,8 +152,9 @@ internal static class Waits
             ),
 
             DcsUnavailable or AcquiringInitializeKey => new WaitEnd.Action("the DCS is read again"),
-            PeerIsAhead or PeerIsInPreferredSite or PeerHasHigherPriority or YieldingToRequestedCandidate =>
-                new WaitEnd.Action("the other member is polled until it leads or drops out"),
+            PeerIsAhead or YieldingToRequestedCandidate => new WaitEnd.Action(
+                "the other member is polled until it leads or drops out"
+            ),
             WaitingForLeader or ReinitAwaitsLeader or RewindNeeded or RewindAwaitsCheckpoint or CheckingDivergence =>
                 new WaitEnd.Action("the members with intact data elect and prepare a primary"),
             StartingAsReplica

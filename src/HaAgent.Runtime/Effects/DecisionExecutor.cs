@@ -36,6 +36,9 @@ internal sealed class DecisionExecutor(
             case Decision.Wait { Reason.Id: ReasonId.PeerHasMoreSlots or ReasonId.PeerHasLessToReplay }:
                 loop.Node.Apply(new YieldedToCandidate(view.At));
                 break;
+            case Decision.Wait { Reason.Id: ReasonId.PeerIsInPreferredSite or ReasonId.PeerHasHigherPriority }:
+                loop.Node.Apply(new YieldedToPreferredCandidate(view.At));
+                break;
             case Decision.Wait:
                 break;
             case Decision.PollPeers poll:

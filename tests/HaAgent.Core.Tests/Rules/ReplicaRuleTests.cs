@@ -118,6 +118,23 @@ public class ReplicaRuleTests
             .WithPeer("c", DefaultLsn, tags: t => t with { FailoverPriority = 2 }, paused: true)
             .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
 
+    [Theory]
+    [InlineData(29, ReasonId.PeerHasHigherPriority)]
+    [InlineData(30, ReasonId.AcquiringAsBestCandidate)]
+    public void YieldsForOneTtl_WhenPeerHasHigherPriority(int seconds, ReasonId expected)
+    {
+        var since = Given.Now - TimeSpan.FromSeconds(seconds);
+        var given = Given
+            .Replica()
+            .WithLeaderLost()
+            .WithUnreachablePeer("a")
+            .WithPeer("c", DefaultLsn, tags: t => t with { FailoverPriority = 2 })
+            .WithState(s => s.With(new() { Loss = s.Dcs.Loss! with { At = since }, RegisteredSince = since }))
+            .WithState(s => s with { Dcs = s.Dcs.WithYieldToPreferred(since) });
+
+        Assert.Equal(expected, Decider.Decide(given.Build()).Decision.Reason.Id);
+    }
+
     [Fact]
     public void WaitsOneTtlForUnreachablePeers_WhenBehindReleasedLeader()
     {

@@ -302,15 +302,22 @@ internal static class Candidates
             return null;
         }
 
-        // The time does not count while the other candidate cannot acquire the lock either.
-        var start = Instant.Max(view.State.Dcs.YieldingSince ?? view.At, view.State.Dcs.GetWritableSince(view.At));
-        var until = Instant.Max(start, loss.At + view.Settings.PrimaryRaceBackoff) + YieldTimeout;
+        var until = GetYieldStart(view, view.State.Dcs.YieldingSince) + YieldTimeout;
         var better = GetOthers(view)
             .Select(peer => peer.Name)
             .FirstOrDefault(name =>
                 name != loss.Leader && GetResponseIfTied(view, name) is { } peer && isPreferable(name, peer)
             );
         return view.At < until && !better.IsNone ? (better, until) : null;
+    }
+
+    /// <summary>Returns the time from which a limited wait for another candidate is measured.</summary>
+    /// <param name="firstYield">When this node first yielded in this election; null if it has not.</param>
+    public static Instant GetYieldStart(NodeView view, Instant? firstYield)
+    {
+        // The time does not count while the other candidate cannot acquire the lock either.
+        var start = Instant.Max(firstYield ?? view.At, view.State.Dcs.GetWritableSince(view.At));
+        return Instant.Max(start, view.State.Dcs.Loss?.At + view.Settings.PrimaryRaceBackoff ?? start);
     }
 
     private static PeerResponse.Answered? GetResponseIfTied(NodeView view, NodeName name)

@@ -72,7 +72,7 @@ internal static class ElectionRules
         ),
         new(
             "R80",
-            "Yield to a candidate with more WAL, a preferred site or a higher priority.",
+            "Yield to a candidate with more WAL, or for up to one ttl to a preferred site or a higher priority.",
             YieldToBetterCandidate
         ),
         new(
@@ -447,13 +447,22 @@ internal static class ElectionRules
             view.Self,
             view.Sql()?.WalPosition ?? default,
             GetReplayState(view),
-            name => Candidates.GetPreference(view, name),
+            name => RespectsPreference(view) ? Candidates.GetPreference(view, name) : default,
             previousLeader,
             Candidates.GetRequiredTimeline(view),
             (name, timeline, position) => AbandonedBranch.Contains(view, name, timeline, position),
             readings
         );
     }
+
+    /// <summary>Returns whether sites and priorities decide between candidates with equal WAL.</summary>
+    /// <remarks>
+    /// The preferred candidate may be unable to win, for example because it cannot collect its votes. So this node
+    /// yields for one <c>ttl</c>, which does not begin before this node could win itself.
+    /// </remarks>
+    private static bool RespectsPreference(NodeView view) =>
+        SyncElection.CountMissingVotes(view) <= 0
+        && view.At < Candidates.GetYieldStart(view, view.State.Dcs.YieldingToPreferredSince) + view.Settings.Ttl;
 
     private static CandidateRanking.ReplayState GetReplayState(NodeView view)
     {
