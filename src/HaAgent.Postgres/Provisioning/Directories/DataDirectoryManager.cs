@@ -268,12 +268,8 @@ internal sealed class DataDirectoryManager(ServerStorage context)
     {
         switch (reason)
         {
-            case DiscardReason.CreationFailed when context.CreationMarker.Exists && !MayHoldClientData():
-                KeepBaseBackup(replaced, cancellationToken);
-                Remove("its creation failed");
-                break;
             case DiscardReason.CreationFailed:
-                MoveDirectoryAside();
+                DiscardUnfinished(replaced, cancellationToken);
                 break;
             case DiscardReason.Requested:
                 Remove("an operator requested reinitialization");
@@ -289,17 +285,30 @@ internal sealed class DataDirectoryManager(ServerStorage context)
         }
     }
 
-    /// <summary>
-    /// Keeps a complete base backup like the old data of a rebuild. It is usually the result of the interrupted
-    /// creation, but looks the same if an operator has copied it here since.
-    /// </summary>
-    private void KeepBaseBackup(ReplacedData replaced, CancellationToken cancellationToken)
+    /// <exception cref="IOException">The directory cannot be read, so its contents are unknown.</exception>
+    private void DiscardUnfinished(ReplacedData replaced, CancellationToken cancellationToken)
     {
-        if (_reader.Read() is DataDirectory.Initialized { HasBackupLabel: true } backup)
+        var contents = _reader.Read();
+        if (contents is DataDirectory.Unreadable unreadable)
+        {
+            throw new IOException(unreadable.Detail);
+        }
+
+        if (!context.CreationMarker.Exists || MayHoldClientData(contents))
+        {
+            MoveDirectoryAside();
+            return;
+        }
+
+        // A complete base backup is usually the result of the interrupted creation. But it looks the same if an
+        // operator has copied it here since, so it is kept like the old data of a rebuild.
+        if (contents is DataDirectory.Initialized { HasBackupLabel: true } backup)
         {
             var linked = GetExclusiveLinkedDirectories();
             replaced.KeepIfPossible(linked, backup.SystemIdentifier, leavesOriginals: false, cancellationToken);
         }
+
+        Remove("its creation failed");
     }
 
     /// <summary>
@@ -310,11 +319,11 @@ internal sealed class DataDirectoryManager(ServerStorage context)
     /// The marker is outside the directory, so it remains if an operator mounts or copies other data there. Only a
     /// postmaster writes <c>postmaster.opts</c>, and backup tools omit that file.
     /// </remarks>
-    private bool MayHoldClientData() =>
+    private bool MayHoldClientData(DataDirectory contents) =>
         context.CreationMarker.ServerHasAcceptedConnections
         || MayBeOlderThanCreation()
         || (
-            _reader.Read() is DataDirectory.Initialized { HasBackupLabel: false } or DataDirectory.Unreadable
+            contents is DataDirectory.Initialized { HasBackupLabel: false }
             && UnixFileSystem.Exists(Path.Combine(context.DataDirectory, "postmaster.opts"))
         );
 

@@ -16,11 +16,16 @@ internal sealed class DataDirectoryMover(ServerStorage context, string suffix = 
     /// <param name="linkedDirectories">
     /// The linked directories. Only their contents are moved, so the directories keep their owner and mode.
     /// </param>
+    /// <remarks>
+    /// If the data directory is a symbolic link, its target is renamed and replaced by an empty directory, because the
+    /// link determines the disk on which the next data is stored.
+    /// </remarks>
     /// <exception cref="IOException">A move failed, and all earlier moves were undone.</exception>
     public void MoveAside(List<LinkedDirectory> linkedDirectories)
     {
-        var (directory, destination) = (context.DataDirectory, GetDestination(context.DataDirectory));
-        var unused = UnusedData.Verify(context, directory, destination);
+        var directory = UnixFileSystem.GetRealPath(context.DataDirectory) ?? context.DataDirectory;
+        var destination = GetDestination(directory);
+        var unused = UnusedData.Verify(context, context.DataDirectory, destination);
         try
         {
             linkedDirectories.ForEach(MoveEntries);
@@ -28,6 +33,10 @@ internal sealed class DataDirectoryMover(ServerStorage context, string suffix = 
             // Move the data directory last. Moving the files of a linked directory is more likely to fail, because that
             // directory may be a mount point.
             Move(directory, destination);
+            if (new FileInfo(context.DataDirectory).LinkTarget is not null)
+            {
+                UnixFileSystem.CreatePrivateDirectories(directory);
+            }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

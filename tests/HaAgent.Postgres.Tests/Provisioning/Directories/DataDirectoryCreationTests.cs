@@ -125,6 +125,39 @@ public class DataDirectoryCreationTests
     }
 
     [Fact]
+    public async Task MovesTargetAsideAndKeepsLink_WhenDataDirectoryIsASymbolicLink()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await a.StopAsync();
+        var target = Path.Combine(a.RootDirectory, "volume");
+        Directory.Move(a.Options.DataDirectory, target);
+        Directory.CreateSymbolicLink(a.Options.DataDirectory, target);
+        new CreationMarker(a.Options).Write("basebackup");
+
+        TestServer.AssertSucceeded(
+            await a.Server.DiscardDataDirectoryAsync(DiscardReason.CreationFailed, TestServer.Cancellation)
+        );
+        TestServer.AssertSucceeded(await a.Server.InitializeAsync(TestServer.Cancellation));
+
+        Assert.True(File.Exists(Path.Combine(target + ".failed", "postmaster.opts")));
+        Assert.True(File.Exists(Path.Combine(target, "PG_VERSION")));
+    }
+
+    [Fact]
+    public async Task KeepsUnfinishedDirectory_WhenItCannotBeRead()
+    {
+        await using var a = await TestServer.OpenAsync();
+        TestServer.AssertSucceeded(await a.Server.InitializeAsync(TestServer.Cancellation));
+        var controlFile = Path.Combine(a.Options.DataDirectory, "global", "pg_control");
+        File.SetUnixFileMode(controlFile, UnixFileMode.None);
+
+        var result = await a.Server.DiscardDataDirectoryAsync(DiscardReason.CreationFailed, TestServer.Cancellation);
+
+        Assert.False(result.Succeeded);
+        Assert.True(File.Exists(controlFile));
+    }
+
+    [Fact]
     public async Task MovesDataAside_WhenItIsOlderThanTheInterruptedCreation()
     {
         await using var a = await TestServer.OpenAsync();
