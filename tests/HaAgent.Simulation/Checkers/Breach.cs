@@ -21,8 +21,11 @@ internal enum Symptom
     /// <summary>The server is writable, and so is another one.</summary>
     SecondWriter,
 
-    /// <summary>The server is writable, or has the floating IP address, when another node acquires the lock.</summary>
+    /// <summary>The server is writable when another node acquires the lock.</summary>
     LockOverlap,
+
+    /// <summary>The node is not writable, but has the floating IP address when another one acquires the lock.</summary>
+    AddressOverlap,
     WritableAfterLease,
     PrimaryWithoutLock,
     DisarmedGuard,
@@ -50,5 +53,10 @@ internal enum Symptom
     NotElected,
     NotStreaming,
     WaitsForFailover,
-    WaitsForReinit,
+
+    /// <summary>The node waits for a reinitialization because its history may be newer than the leader's.</summary>
+    KeepsNewerHistory,
+
+    /// <summary>The node waits for a reinitialization because its data directory is invalid.</summary>
+    KeepsInvalidDirectory,
 }

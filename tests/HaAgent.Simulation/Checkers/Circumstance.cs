@@ -18,6 +18,9 @@ internal enum Circumstance
     /// <summary>The DCS has ended the lease or session of the node's lock early.</summary>
     LeaseRevoked,
 
+    /// <summary>An agent that started after that revocation, on etcd, has acquired the lock.</summary>
+    RevocationMissed,
+
     /// <summary>An operator has deleted or overwritten the leader key on which the node relied.</summary>
     KeyEdited,
 

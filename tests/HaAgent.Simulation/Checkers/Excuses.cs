@@ -28,6 +28,7 @@ internal static class Excuses
 {
     public const string EarlyTakeover = "early takeover";
 
+    private const string Assumptions = "docs/safety/guarantees.md#assumptions";
     private const string TwoPrimaries = "docs/safety/guarantees.md#when-two-primaries-are-possible";
     private const string LockEndsEarly = "docs/safety/guarantees.md#a-leader-lock-that-ends-early";
     private const string AsynchronousLoss = "docs/safety/guarantees.md#data-loss-with-asynchronous-replication";
@@ -38,7 +39,7 @@ internal static class Excuses
 
     public static readonly ImmutableArray<Excuse> All =
     [
-        new(EarlyTakeover, TwoPrimaries, 600, [SecondWriter, LockOverlap, PrimaryWithoutLock], IsDeposed),
+        new(EarlyTakeover, TwoPrimaries, 600, [SecondWriter, .. Overlaps, PrimaryWithoutLock], IsDeposed),
         new("host thawed", TwoPrimaries, 65, UnfencedPrimary, Has(Circumstance.JustThawed)),
         new("agent and guard down", TwoPrimaries, 90, [.. UnfencedPrimary, DisarmedGuard], Has(Circumstance.Unguarded)),
         new("pause", TwoPrimaries, 60, [.. UnfencedPrimary, PrimaryStopped], Has(Circumstance.PausedWithoutLock)),
@@ -49,19 +50,26 @@ internal static class Excuses
             [SecondWriter, LostCommit],
             Has(Circumstance.UnpublishedAtKeyEdit)
         ),
-        new("lease revoked", LockEndsEarly, 50, [PrimaryWithoutLock, PrimaryStopped], Has(Circumstance.LeaseRevoked)),
+        new(
+            "lease revoked",
+            LockEndsEarly,
+            50,
+            [PrimaryWithoutLock, PrimaryStopped, AddressOverlap],
+            Has(Circumstance.LeaseRevoked)
+        ),
+        new("revocation missed", Assumptions, 5, [SecondWriter, LockOverlap], Has(Circumstance.RevocationMissed)),
         new(
             "leader key edited",
             LockEndsEarly,
             220,
-            [PrimaryWithoutLock, PrimaryStopped, LockOverlap],
+            [PrimaryWithoutLock, PrimaryStopped, .. Overlaps],
             Has(Circumstance.KeyEdited)
         ),
         new(
             "lock rolled back",
             LockEndsEarly,
             16,
-            [PrimaryWithoutLock, PrimaryStopped, LockOverlap, OverestimatedAuthority, WrongWriteOutcome],
+            [PrimaryWithoutLock, PrimaryStopped, .. Overlaps, OverestimatedAuthority, WrongWriteOutcome],
             Has(Circumstance.LockRolledBack)
         ),
         new("undetectable rollback", Restores, 5, [SecondWriter], CannotLearnOfRollback),
@@ -72,14 +80,16 @@ internal static class Excuses
         new("timeline not in the DCS", TimelinesAndSlots, 10, [ReusedTimeline, WorseCandidate], IsTimelineUnrecorded),
         new("no copy of the slot", TimelinesAndSlots, 12, [LostSlot], LacksSlot),
         new("data may be outdated", OperatorNeeded, 45, [WaitsForFailover], WasDataOrDcsReplaced),
-        new("diverged data kept", OperatorNeeded, 18, [WaitsForReinit], HasDiverged),
-        new("base backup unmounted", OperatorNeeded, 6, [WaitsForReinit], WasUnmountedWhileIncomplete),
+        new("diverged data kept", OperatorNeeded, 18, [KeepsNewerHistory], HasDiverged),
+        new("base backup unmounted", OperatorNeeded, 6, [KeepsInvalidDirectory], WasUnmountedWhileIncomplete),
         new("WAL removed", OperatorNeeded, 14, [NotStreaming], IsNeededWalRemovedEverywhere),
         new("second cluster", Restores, 10, [NotElected, NotStreaming], BelongsToOtherCluster),
     ];
 
     private static ImmutableArray<Symptom> UnfencedPrimary =>
-        [SecondWriter, LockOverlap, WritableAfterLease, PrimaryWithoutLock, LostCommit];
+        [SecondWriter, .. Overlaps, WritableAfterLease, PrimaryWithoutLock, LostCommit];
+
+    private static ImmutableArray<Symptom> Overlaps => [LockOverlap, AddressOverlap];
 
     /// <summary>
     /// Requires the circumstance of the commit if the violation concerns one, and otherwise of the node.

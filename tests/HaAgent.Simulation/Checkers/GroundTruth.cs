@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Guard.Deadlines;
 using HaAgent.Model.Values;
+using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Etcd;
 using HaAgent.Simulation.Postgres;
@@ -33,6 +34,9 @@ internal sealed class GroundTruth(SimCluster cluster, FailoverRequestTracker fai
 
     /// <summary>The nodes whose server has not stopped since an early takeover deposed it.</summary>
     private readonly HashSet<SimNode> _unfencedSinceTakeover = [];
+
+    /// <summary>The agents that were running when the DCS last revoked a leader's lease.</summary>
+    private SimAgent?[] _agentsAtRevocation = [];
     private bool _isPaused;
     private TimeSpan _asynchronousUntil = TimeSpan.MaxValue;
     private TimeSpan _rolledBackAt;
@@ -191,10 +195,11 @@ internal sealed class GroundTruth(SimCluster cluster, FailoverRequestTracker fai
                 break;
             case { Path: SimCluster.Prefix + "leader", Cause.Kind: KeyChangeCause.Client }:
                 _keyEditNoticedBy = Now;
+                MarkMissedRevocation();
                 break;
             case { Path: SimCluster.Prefix + "leader", Cause.Kind: KeyChangeCause.EarlyRevoke, Before: { } key }
                 when cluster.Find(key.Value.ToStringUtf8()) is { } holder:
-                Mark(holder, Circumstance.LeaseRevoked);
+                OnLeaseRevoked(holder);
                 break;
         }
     }
@@ -203,7 +208,31 @@ internal sealed class GroundTruth(SimCluster cluster, FailoverRequestTracker fai
     {
         if (cluster.LeaderNode is { } holder && leases.Contains(cluster.Etcd.GetLeaderLeaseId(SimCluster.Prefix)))
         {
-            Mark(holder, Circumstance.LeaseRevoked);
+            OnLeaseRevoked(holder);
+        }
+    }
+
+    private void OnLeaseRevoked(SimNode holder)
+    {
+        Mark(holder, Circumstance.LeaseRevoked);
+        _agentsAtRevocation = [.. cluster.Nodes.Select(node => node.Agent)];
+    }
+
+    /// <remarks>The other backends record the last renewal in the DCS, where an agent finds it after its start.</remarks>
+    private void MarkMissedRevocation()
+    {
+        if (
+            cluster.Plan.Backend != SimBackend.Etcd
+            || cluster.LeaderNode is not { Agent: { } agent } leader
+            || _agentsAtRevocation.Contains(agent)
+        )
+        {
+            return;
+        }
+
+        foreach (var node in cluster.Nodes.Where(node => node != leader && IsMarked(node, Circumstance.LeaseRevoked)))
+        {
+            _nodeMarksUntil[(node, Circumstance.RevocationMissed)] = _nodeMarksUntil[(node, Circumstance.LeaseRevoked)];
         }
     }
 

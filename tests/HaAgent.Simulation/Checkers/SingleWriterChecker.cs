@@ -51,9 +51,11 @@ internal sealed class SingleWriterChecker(SimCluster cluster, InvariantJudge jud
         {
             if (node.Server.IsWritable || ClaimsFloatingIp(node))
             {
-                var ability = node.Server.IsWritable ? "acknowledge writes" : "have the floating IP address";
+                var (symptom, ability) = node.Server.IsWritable
+                    ? (Symptom.LockOverlap, "acknowledge writes")
+                    : (Symptom.AddressOverlap, "have the floating IP address");
                 var message = $"{holder} acquired the leader lock while {node} could still {ability}";
-                judge.Report(new("S2", Symptom.LockOverlap, node, message));
+                judge.Report(new("S2", symptom, node, message));
             }
         }
     }

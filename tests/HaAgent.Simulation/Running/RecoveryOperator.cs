@@ -46,8 +46,8 @@ internal sealed class RecoveryOperator(SimCluster cluster, InvariantJudge judge)
     private bool TryReinitialize(SimNode leader)
     {
         var waiting = cluster.Nodes.FirstOrDefault(node =>
-            ReportsNeedForReinit(node)
-            && judge.TryExcuse(new("L1", Symptom.WaitsForReinit, node, $"{node} does not follow {leader}"))
+            FindNeedForReinit(node) is { } symptom
+            && judge.TryExcuse(new("L1", symptom, node, $"{node} does not follow {leader}"))
         );
         if (waiting is null || !_reinitialized.Add(waiting))
         {
@@ -59,12 +59,18 @@ internal sealed class RecoveryOperator(SimCluster cluster, InvariantJudge judge)
         return true;
     }
 
-    private static bool ReportsNeedForReinit(SimNode node) =>
-        node.Agent?.StatusCache.Latest?.Problem is { } problem
-        && (
-            problem.Contains("newer than the leader", StringComparison.Ordinal)
-            || problem.Contains("the data directory is invalid", StringComparison.Ordinal)
-        );
+    private static Symptom? FindNeedForReinit(SimNode node)
+    {
+        var problem = node.Agent?.StatusCache.Latest?.Problem ?? "";
+        if (problem.Contains("newer than the leader", StringComparison.Ordinal))
+        {
+            return Symptom.KeepsNewerHistory;
+        }
+
+        return problem.Contains("the data directory is invalid", StringComparison.Ordinal)
+            ? Symptom.KeepsInvalidDirectory
+            : null;
+    }
 
     private bool TryFailOver()
     {
