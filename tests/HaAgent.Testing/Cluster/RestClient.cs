@@ -20,6 +20,11 @@ public sealed class RestClient : IDisposable
     public const string Username = "operator";
     public const string Password = "rest secret: \"it's\" 100%";
 
+    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(60);
+
+    /// <summary>A restart can wait 70 s for a hung archiver.</summary>
+    private static readonly TimeSpan RestartTimeout = TimeSpan.FromMinutes(2);
+
     private readonly HttpClient _http;
 
     /// <summary>Creates a client. No connection is opened yet.</summary>
@@ -35,8 +40,7 @@ public sealed class RestClient : IDisposable
         _http = new HttpClient(handler)
         {
             BaseAddress = new Uri($"{(certificates is null ? "http" : "https")}://{address}:{port}"),
-            // A restart can wait 70 s for a hung archiver.
-            Timeout = TimeSpan.FromMinutes(2),
+            Timeout = Timeout.InfiniteTimeSpan,
         };
     }
 
@@ -44,17 +48,11 @@ public sealed class RestClient : IDisposable
 
     /// <summary>Sends an OPTIONS request with a short timeout, as a load balancer does.</summary>
     /// <returns>The HTTP status code, or 0 if there was no response.</returns>
-    public async Task<int> CheckHealthAsync(string path)
-    {
-        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(2));
-        return (await SendAsync(HttpMethod.Options, path, body: null, deadline.Token)).StatusCode;
-    }
+    public async Task<int> CheckHealthAsync(string path) =>
+        (await SendAsync(HttpMethod.Options, path, body: null, TimeSpan.FromSeconds(2))).StatusCode;
 
-    public async Task<AgentResponse> GetAsync(string path)
-    {
-        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(12));
-        return await SendAsync(HttpMethod.Get, path, body: null, deadline.Token);
-    }
+    public Task<AgentResponse> GetAsync(string path) =>
+        SendAsync(HttpMethod.Get, path, body: null, TimeSpan.FromSeconds(12));
 
     /// <summary>Returns the body of <c>GET /patroni</c>, or null if there was no response.</summary>
     public async Task<JsonObject?> GetStatusAsync()
@@ -65,27 +63,23 @@ public sealed class RestClient : IDisposable
 
     /// <summary>Sends a POST request with the operator's credentials.</summary>
     public Task<AgentResponse> PostAsync(string path, JsonObject body) =>
-        SendAsync(HttpMethod.Post, path, body, default);
+        SendAsync(HttpMethod.Post, path, body, path == "/restart" ? RestartTimeout : ChangeTimeout);
 
     public Task<AgentResponse> DeleteAsync(string path) =>
-        SendAsync(HttpMethod.Delete, path, new JsonObject(), default);
+        SendAsync(HttpMethod.Delete, path, new JsonObject(), ChangeTimeout);
 
     public Task<AgentResponse> PatchConfigAsync(JsonObject change) =>
-        SendAsync(HttpMethod.Patch, "/config", change, default);
+        SendAsync(HttpMethod.Patch, "/config", change, ChangeTimeout);
 
     /// <summary>Replaces the dynamic configuration. The API rejects a document that is not a JSON object.</summary>
     public Task<AgentResponse> PutConfigAsync(JsonNode document) =>
-        SendAsync(HttpMethod.Put, "/config", document, default);
+        SendAsync(HttpMethod.Put, "/config", document, ChangeTimeout);
 
     public void Dispose() => _http.Dispose();
 
-    private async Task<AgentResponse> SendAsync(
-        HttpMethod method,
-        string path,
-        JsonNode? body,
-        CancellationToken cancellationToken
-    )
+    private async Task<AgentResponse> SendAsync(HttpMethod method, string path, JsonNode? body, TimeSpan timeout)
     {
+        using var deadline = new CancellationTokenSource(timeout);
         using var request = new HttpRequestMessage(method, path);
         if (body is not null)
         {
@@ -98,10 +92,10 @@ public sealed class RestClient : IDisposable
 
         try
         {
-            using var response = await _http.SendAsync(request, cancellationToken);
+            using var response = await _http.SendAsync(request, deadline.Token);
             return new AgentResponse(
                 (int)response.StatusCode,
-                await response.Content.ReadAsStringAsync(cancellationToken)
+                await response.Content.ReadAsStringAsync(deadline.Token)
             );
         }
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException or IOException)
