@@ -1,4 +1,3 @@
-using System.Globalization;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
@@ -13,8 +12,8 @@ public class NativeExecutableTests : ClusterTestBase
     private static readonly string[] NoSdkEnvArguments = ["-i", "PATH=/usr/bin:/bin", "HOME=/nonexistent"];
 
     /// <summary>More than half of the resident memory is the executable's file, which the kernel can reclaim.</summary>
-    private const int MaxResidentMebibytes = 72;
-    private const int MaxAnonymousMebibytes = 32;
+    private const long MaxResidentBytes = 72 << 20;
+    private const long MaxAnonymousBytes = 32 << 20;
 
     /// <summary>Generous, because cold caches on a busy machine increase even the CPU time.</summary>
     private static readonly TimeSpan MaxCpuTimePerCycle = TimeSpan.FromMilliseconds(50);
@@ -63,8 +62,8 @@ public class NativeExecutableTests : ClusterTestBase
         await WaitForHeartbeatsAsync(leader, Cycles);
         var used = (leader.GetProcessorTime() - before) / Cycles;
         Assert.True(used < MaxCpuTimePerCycle, $"The agent used {used} of CPU time per cycle.");
-        Assert.InRange(ReadMebibytes(leader.Agent.Pid, "VmRSS:"), 1, MaxResidentMebibytes);
-        Assert.InRange(ReadMebibytes(leader.Agent.Pid, "RssAnon:"), 1, MaxAnonymousMebibytes);
+        Assert.InRange(leader.Agent.ReadMemory("VmRSS"), 1, MaxResidentBytes);
+        Assert.InRange(leader.Agent.ReadMemory("RssAnon"), 1, MaxAnonymousBytes);
         await AssertWritableAsync(leader.Name);
     }
 
@@ -77,12 +76,5 @@ public class NativeExecutableTests : ClusterTestBase
         );
 
         int CountHeartbeats() => leader.CountLogged(LogId.Heartbeat, "no action");
-    }
-
-    private static double ReadMebibytes(int pid, string field)
-    {
-        var line = File.ReadLines($"/proc/{pid}/status").First(l => l.StartsWith(field, StringComparison.Ordinal));
-        return double.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture)
-            / 1024;
     }
 }

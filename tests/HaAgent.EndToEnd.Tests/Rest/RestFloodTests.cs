@@ -103,14 +103,7 @@ public class RestFloodTests : ClusterTestBase
         Assert.InRange(renewals, (long)Duration.TotalSeconds / (Options.LoopWaitSeconds + 1), long.MaxValue);
     }
 
-    /// <summary>Reads one of the agent's memory statistics, in megabytes.</summary>
-    /// <param name="field">A field of <c>/proc/PID/status</c>.</param>
-    private static long ReadMegabytes(TestNode node, string field)
-    {
-        var line = File.ReadLines($"/proc/{node.Agent.Pid}/status")
-            .Single(line => line.StartsWith(field + ":", StringComparison.Ordinal));
-        return long.Parse(line[(field.Length + 1)..^"kB".Length], CultureInfo.InvariantCulture) * 1024 / 1_000_000;
-    }
+    private static long ReadMegabytes(TestNode node, string field) => node.Agent.ReadMemory(field) / 1_000_000;
 
     private static int ReadVariable(string name, int fallback) =>
         Environment.GetEnvironmentVariable(name) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : fallback;

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 
 namespace HaAgent.Testing.Processes;
 
@@ -95,6 +96,15 @@ public sealed class ChildProcess : IAsyncDisposable
         var process = Process.Start(start)
             ?? throw new InvalidOperationException($"{spec.Program} could not be started.");
         return new ChildProcess(process, spec);
+    }
+
+    /// <summary>Reads one of the process's memory statistics, in bytes.</summary>
+    /// <param name="field">A field of <c>/proc/PID/status</c>, such as <c>VmRSS</c>.</param>
+    public long ReadMemory(string field)
+    {
+        var line = File.ReadLines($"/proc/{Pid}/status")
+            .Single(line => line.StartsWith(field + ":", StringComparison.Ordinal));
+        return long.Parse(line[(field.Length + 1)..^"kB".Length], CultureInfo.InvariantCulture) * 1024;
     }
 
     /// <summary>Sends a signal. Returns false if the process has already exited.</summary>
