@@ -218,7 +218,7 @@ internal sealed class GroundTruth(SimCluster cluster, FailoverRequestTracker fai
         _agentsAtRevocation = [.. cluster.Nodes.Select(node => node.Agent)];
     }
 
-    /// <remarks>The other backends record the last renewal in the DCS, where an agent finds it after its start.</remarks>
+    /// <remarks>The other backends record the last renewal in the DCS, where a new agent finds it.</remarks>
     private void MarkMissedRevocation()
     {
         if (
