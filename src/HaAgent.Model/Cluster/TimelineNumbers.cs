@@ -45,11 +45,11 @@ public sealed record TimelineNumbers(
     public bool WasLeftByForce(Timeline timeline) => LeftByForce.Contains(timeline);
 
     /// <summary>Returns the record with the reservation for a promotion from one timeline to another.</summary>
-    public TimelineNumbers Reserve(NodeName member, WalPosition from, Timeline next, bool isForced) =>
+    public TimelineNumbers Reserve(ServerAddress server, WalPosition from, Timeline next, bool isForced) =>
         this with
         {
             Highest = next,
-            Reservation = new TimelineReservation(member, from),
+            Reservation = new TimelineReservation(server.Name, from) { ConnUrl = server.ConnUrl },
             LeftByForce = isForced && from.Timeline.IsKnown ? LeftByForce.Add(from.Timeline) : LeftByForce,
         };
 
@@ -68,6 +68,9 @@ public sealed record TimelineNumbers(
 /// <param name="From">The member has replayed every complete record before this position.</param>
 public sealed record TimelineReservation(NodeName Member, WalPosition From)
 {
+    /// <summary>The URL of the member's PostgreSQL, which outlasts its member key; null if it is unknown.</summary>
+    public string? ConnUrl { get; init; }
+
     /// <summary>Returns whether this proves that a member has all complete records before a position.</summary>
     public bool Includes(NodeName member, WalPosition end) =>
         member == Member && end.Timeline == From.Timeline && end.Lsn.IsKnown && end.Lsn <= From.Lsn;

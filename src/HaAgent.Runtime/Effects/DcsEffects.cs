@@ -171,7 +171,8 @@ internal sealed class DcsEffects(
         {
             var deadline = Instant.Min(GetDeadline(view), view.State.Leadership.Authority.FenceAt);
             var isForced = view.State.Leadership.Origin == LockOrigin.ForcedFailover;
-            var value = TimelineNumbersRecord.Write(stored.Reserve(view.Self, from, next, isForced));
+            var server = new ServerAddress(view.Self, view.Cluster.FindMember(view.Self)?.ConnUrl);
+            var value = TimelineNumbersRecord.Write(stored.Reserve(server, from, next, isForced));
             var outcome = await dcs.WriteAsync(
                 DcsRecord.Timelines,
                 value,

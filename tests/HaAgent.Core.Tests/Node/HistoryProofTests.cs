@@ -1,4 +1,5 @@
 using HaAgent.Core.Node;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Housekeeping;
@@ -59,10 +60,11 @@ public class HistoryProofTests
 
     private static Given Promoting(Given standby, string member = "c", ulong lsn = 0x5000000)
     {
+        var server = new ServerAddress(new(member), ConnUrl: null);
         var from = new WalPosition(new(1), new(lsn));
         return standby
             .WithSyncStandbys(1, "b", "c")
             .WithLeader("c")
-            .WithCluster(c => c with { Timelines = c.Timelines.Reserve(new(member), from, new(2), isForced: false) });
+            .WithCluster(c => c with { Timelines = c.Timelines.Reserve(server, from, new(2), isForced: false) });
     }
 }

@@ -91,7 +91,8 @@ internal static class OtherWriters
         );
 
     /// <summary>
-    /// Returns the last leader and the last primary. They differ if the lock has changed hands without a promotion.
+    /// Returns the last leader, the last recorded primary, and the last member that has begun a promotion. They differ
+    /// if the lock has changed hands without a promotion, or if an agent has failed before it could record one.
     /// </summary>
     private static ImmutableArray<ServerAddress> GetPreviousPrimaries(NodeView view)
     {
@@ -102,20 +103,32 @@ internal static class OtherWriters
 
         ServerAddress?[] servers = [GetLastLeader(view), view.Cluster?.Status.Primary ?? GuessPrimary(view)];
         var known = servers.OfType<ServerAddress>().DefaultIfEmpty(UnknownPrimary);
-        return [.. known.Where(server => server.Name != view.Self).DistinctBy(server => server.Name)];
+        return
+        [
+            .. known
+                .Append(GetLastPromoted(view))
+                .OfType<ServerAddress>()
+                .Where(server => server.Name != view.Self)
+                .OrderBy(server => server.ConnUrl is null)
+                .DistinctBy(server => server.Name),
+        ];
     }
 
-    private static ServerAddress? GetLastLeader(NodeView view)
-    {
-        var dcs = view.State.Dcs;
-        if (dcs.Loss is { Leader: var name })
-        {
-            return new(name, dcs.LastWithLeader?.FindMember(name)?.ConnUrl);
-        }
+    private static ServerAddress? GetLastLeader(NodeView view) =>
+        view.State.Dcs.Loss is { Leader: var name }
+            ? new(name, view.State.Dcs.LastWithLeader?.FindMember(name)?.ConnUrl)
+            : null;
 
-        // A leader whose key was overwritten can rely on its lease for one more ttl.
-        return view.At < dcs.LeaderChangedAt + view.Settings.Ttl ? dcs.ReplacedLeader : null;
-    }
+    /// <remarks>Patroni reserves no timeline, so a reservation is outdated once the cluster has a later one.</remarks>
+    private static ServerAddress? GetLastPromoted(NodeView view) =>
+        view.Cluster is { Timelines.Reservation: { } reservation } cluster
+        && cluster.Timelines.Highest >= cluster.ClusterTimeline
+            ? new(reservation.Member, reservation.ConnUrl)
+            : null;
+
+    /// <summary>Returns the time before which a response of a member cannot show its present role.</summary>
+    private static Instant GetLastPromotionStart(NodeView view, NodeName name) =>
+        GetLastPromoted(view)?.Name == name ? view.State.Dcs.TimelineReservedAt ?? default : default;
 
     /// <summary>Patroni does not record the primary in <c>/status</c>, so only the upstream server is known.</summary>
     private static ServerAddress? GuessPrimary(NodeView view)
@@ -192,8 +205,7 @@ internal static class OtherWriters
         var evidence = server switch
         {
             RemoteServerState.Standby => InRecovery,
-            _ when !isStopped && server != RemoteServerState.Stopped && IsReportedByReplica(view) =>
-                ServerReportsPrimary,
+            _ when !isStopped && IsReportedByReplica(view) => ServerReportsPrimary,
             null when address.ConnUrl is not null && WasPrimaryAtLastQuery(view, name) => ServerWasPrimary,
             _ when !isStopped && IsReceivingWal(view) => WalArrives,
             null when address.ConnUrl is not null && MustAwaitQuery(view, name, isAgentDown) => NotPolled,
@@ -207,25 +219,42 @@ internal static class OtherWriters
 
         // If the query has failed at once, the replicas that still reach the server have had no time to report it.
         var reportsDueAt = view.State.Dcs.Loss?.At + Candidates.GetFormerLeaderTimeout(view);
-        var awaitsReports =
-            view.IsLeaderless() && view.At < reportsDueAt && IsOtherReplicaConnected(view, name, server);
+        var awaitsReports = view.IsLeaderless() && view.At < reportsDueAt && server is not null && !isStopped;
         return evidence switch
         {
-            NoLease when server == RemoteServerState.Unreachable && awaitsReports => new(name, NotPolled, reportsDueAt),
+            NoLease or Stopped when awaitsReports && MayReplicaReport(view, name, server) => new(
+                name,
+                NotPolled,
+                reportsDueAt
+            ),
             LeaseEndedEarly => new(name, evidence, leaseEnd),
             _ => new(name, evidence),
         };
     }
 
+    /// <remarks>An election polls no member with <c>nofailover</c>, and does not wait for every response.</remarks>
+    private static bool MayReplicaReport(NodeView view, NodeName upstream, RemoteServerState? server) =>
+        IsOtherReplicaConnected(view, upstream, server)
+        || (view.Cluster?.Members ?? []).Any(member =>
+            member.Name != view.Self && member.IsStreaming && GetAgentResponse(view, member.Name) is null
+        );
+
     private static bool IsReportedByReplica(NodeView view) =>
         view.Cluster?.Members.Any(member => member.ReportsUnfencedPrimary && member.Name != view.Self) == true;
 
     private static PeerResponse? GetAgentResponse(NodeView view, NodeName name) =>
-        Candidates.IsFresh(view, name, since: default) ? Candidates.GetReading(view, name)?.Response : null;
+        Candidates.IsFresh(view, name, since: GetLastPromotionStart(view, name))
+            ? Candidates.GetReading(view, name)?.Response
+            : null;
 
     private static RemoteServerState? GetServerState(NodeView view, NodeName name)
     {
         if (view.State.Peers.Servers.GetValueOrDefault(name) is not { } reading)
+        {
+            return null;
+        }
+
+        if (reading.PolledAt < GetLastPromotionStart(view, name) && reading.State != RemoteServerState.Primary)
         {
             return null;
         }

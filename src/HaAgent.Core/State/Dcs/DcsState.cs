@@ -46,11 +46,6 @@ public sealed record DcsState
     /// <summary>When this node last saw a member become the leader; null if it has not.</summary>
     public Instant? LeaderChangedAt { get; internal init; }
 
-    /// <summary>
-    /// The leader whose key was overwritten at <see cref="LeaderChangedAt"/>; null if the lock was free before.
-    /// </summary>
-    public ServerAddress? ReplacedLeader { get; private init; }
-
     /// <summary>When this node last saw a timeline ID being reserved; null if it has not.</summary>
     public Instant? TimelineReservedAt { get; private init; }
 
@@ -94,14 +89,10 @@ public sealed record DcsState
         var orphanedSince = isSameOrphan ? LeaderOrphanedSince : at;
         var previous = Last ?? cluster;
         var hasNewLeader = cluster.Leader is not null && cluster.LeaderName != previous.LeaderName;
-        var previousLeader = previous.LeaderMember is { } member
-            ? new ServerAddress(member.Name, member.ConnUrl)
-            : null;
         return this with
         {
             LeaderOrphanedSince = cluster.OrphanedLeaderVersion is null ? null : orphanedSince,
             LeaderChangedAt = hasNewLeader ? at : LeaderChangedAt,
-            ReplacedLeader = hasNewLeader ? previousLeader : ReplacedLeader,
             TimelineReservedAt = cluster.Timelines.Highest == previous.Timelines.Highest ? TimelineReservedAt : at,
             RequestChangedAt = cluster.Failover == previous.Failover ? RequestChangedAt : at,
         };

@@ -66,6 +66,7 @@ public static class TimelineNumbersRecord
             record["reserved_by"] = reservation.Member.Value;
             record["reserved_parent"] = reservation.From.Timeline.Value;
             record["reserved_from"] = reservation.From.Lsn.Value;
+            record["reserved_conn_url"] = reservation.ConnUrl;
         }
 
         return JsonText.Compact(record);
@@ -74,5 +75,8 @@ public static class TimelineNumbersRecord
     private static TimelineReservation? ReadReservation(JsonElement record) =>
         record.GetNodeName("reserved_by") is { IsNone: false } member
             ? new(member, new WalPosition(record.GetTimeline("reserved_parent"), record.GetLsn("reserved_from")))
+            {
+                ConnUrl = record.GetText("reserved_conn_url"),
+            }
             : null;
 }

@@ -7,6 +7,7 @@ using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Requests;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Housekeeping;
 using HaAgent.Shared.Nodes;
@@ -120,29 +121,53 @@ public class OtherWritersTests
             .WithFailoverRequest("a", "b")
             .AssertDecision<Decision.PollPeers>(ReasonId.PollingPeers);
 
-    [Theory]
-    [InlineData(0, true)]
-    [InlineData(30, false)]
-    public void PollsReplacedLeaderForOneTtl_WhenLeaderKeyIsOverwritten(int ageSeconds, bool isPolled)
+    [Fact]
+    public void PollsPromotedMember_WhenStatusKeyNamesItsPredecessor()
     {
-        var before = Given.Replica().Build().Cluster!;
-        var after = before with
-        {
-            Leader = before.Leader! with { Name = new("b") },
-            Status = before.Status with { Primary = new(new("c"), "postgres://c") },
-        };
-        var changedAt = Given.Now - TimeSpan.FromSeconds(ageSeconds);
-        var given = Given
-            .Replica()
-            .WithCluster(_ => after)
-            .WithState(s =>
-                s with
-                {
-                    Dcs = s.Dcs.WithSnapshot(before, rollback: null).WithChangeTimes(after, changedAt),
-                }
-            );
+        var promoted = new ServerAddress(new("d"), "postgres://d");
+        var given = WithReservation(Candidate(), promoted, at: LongAgo)
+            .WithState(s => s.With(new() { Loss = null, LastWithLeader = null }))
+            .WithCluster(c => c with { Status = c.Status with { Primary = new(A, "postgres://a") } });
 
-        Assert.Equal(isPolled, OtherWriters.GetServersToPoll(given).Any(server => server.Name == A));
+        Assert.Contains(promoted, OtherWriters.GetServersToPoll(given));
+    }
+
+    [Theory]
+    [InlineData(-1, nameof(InRecovery))]
+    [InlineData(1, nameof(NotPolled))]
+    public void IgnoresResponses_WhenTheyPrecedeThePromotion(int reservedAfterPollMs, string expected)
+    {
+        var polled = Candidate(server: RemoteServerState.Standby).WithPeer("a", Given.DefaultLsn.Value);
+        var reservedAt =
+            polled.Build().State.Peers.Readings[A].PolledAt + TimeSpan.FromMilliseconds(reservedAfterPollMs);
+        var given = WithReservation(polled, new(A, "postgres://a"), reservedAt);
+
+        Assert.Equal(expected, OtherWriters.Assess(given).Single(found => found.Member == A).Evidence.ToString());
+    }
+
+    [Theory]
+    [InlineData(true, 1000, ReasonId.StillReceivingWal)]
+    [InlineData(false, 0, ReasonId.WaitingForPeers)]
+    [InlineData(false, 1000, ReasonId.AcquiringAsBestCandidate)]
+    public void UsesReportOfUnpolledReplica_WhenPrimaryRefusesConnections(
+        bool reports,
+        int elapsedMs,
+        ReasonId expected
+    )
+    {
+        var lostAt = Given.Now - TimeSpan.FromMilliseconds(elapsedMs);
+        var given = Create(Stopped).WithState(s => s.With(new() { Loss = s.Dcs.Loss! with { At = lostAt } }));
+        var replica = given.Build().Cluster!.Members[0] with
+        {
+            Name = new("d"),
+            Tags = Tags.None with { NoFailover = true },
+            ReplicationState = ReplicationState.Streaming,
+            ReportsUnfencedPrimary = reports,
+        };
+
+        var view = given.WithCluster(c => c with { Members = c.Members.Add(replica) });
+
+        Assert.Equal(expected, Decider.Decide(view).Decision.Reason.Id);
     }
 
     [Fact]
@@ -257,6 +282,16 @@ public class OtherWritersTests
 
     private static AppliedConfiguration FollowingA =>
         new(Pid: 4711, AsPrimary: false, new(A, "postgres://a"), SettingsVersion: 0);
+
+    private static Given WithReservation(Given given, ServerAddress server, Instant at)
+    {
+        var before = given.Build().Cluster!;
+        var timelines = before.Timelines.Reserve(server, from: default, next: new(9), isForced: false);
+        var after = before with { Timelines = timelines };
+        return given
+            .WithCluster(_ => after)
+            .WithState(s => s with { Dcs = s.Dcs.WithSnapshot(before, rollback: null).WithChangeTimes(after, at) });
+    }
 
     private static Given WithSecondPrimary(Given given) =>
         given.WithPeer("c", Given.DefaultLsn.Value, inRecovery: false);

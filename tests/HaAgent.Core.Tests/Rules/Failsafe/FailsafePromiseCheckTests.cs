@@ -24,7 +24,7 @@ public class FailsafePromiseCheckTests
             .WithCluster(c =>
                 c with
                 {
-                    Timelines = c.Timelines.Reserve(new(reservedBy), from, new(2), isForced: false),
+                    Timelines = c.Timelines.Reserve(new(new(reservedBy), ConnUrl: null), from, new(2), isForced: false),
                 }
             );
 
