@@ -120,7 +120,11 @@ public sealed class DcsRecordedSampleTests
     public void KeepsTimelines() =>
         AssertKey(
             "haagent/timelines",
-            new TimelineNumbers(new(5), new(4), First, new(new(3), new(100)), default) { LeftByForce = [new(2)] },
+            new TimelineNumbers(new(5), new(4), First, new(new(3), new(100)), default)
+            {
+                LeftByForce = [new(2)],
+                Reservation = new(Second, new(new(4), new(200))) { ConnUrl = "postgres://10.0.0.2:5432/postgres" },
+            },
             TimelineNumbersRecord.Write,
             cluster => cluster.Timelines
         );
