@@ -70,13 +70,20 @@ public class OtherWritersTests
     }
 
     [Theory]
-    [InlineData("d", true)]
-    [InlineData("a", false)]
-    [InlineData("", false)]
-    public void IgnoresStreamingReplica_OnlyWhenItReportsAnotherUpstream(string upstreamOfPeer, bool cannotWrite)
+    [InlineData("d", RemoteServerState.Stopped, true)]
+    [InlineData("a", RemoteServerState.Stopped, false)]
+    [InlineData("", RemoteServerState.Stopped, false)]
+    [InlineData("d", RemoteServerState.Rejected, true)]
+    [InlineData("a", RemoteServerState.Rejected, false)]
+    [InlineData("", RemoteServerState.Rejected, false)]
+    public void IgnoresStreamingReplica_OnlyWhenItReportsAnotherUpstream(
+        string upstreamOfPeer,
+        RemoteServerState server,
+        bool cannotWrite
+    )
     {
         var following = FollowingA with { Follow = new(new("d"), "postgres://d") };
-        var given = Candidate(server: RemoteServerState.Stopped)
+        var given = Candidate(server: server)
             .WithLeaderLost(leader: "d")
             .WithCluster(c =>
                 c with
