@@ -348,7 +348,7 @@ public static class ReasonText
                 "refusing to become primary without an election: /sync does not show that this node has every commit",
             StillReceivingWal => $"refusing to become primary: {facts.Text} still accepts writes or sends WAL",
             PrimaryMayBeRunning =>
-                $"refusing to become primary: {facts.Text} does not respond, and may not have been fenced",
+                $"refusing to become primary: {facts.Text} does not report its role, and may not have been fenced",
             NewerHistoryKept =>
                 $"the local history on timeline {facts.LocalTimeline} may be newer than the leader's, so it is neither rewound nor removed",
             StandbyConfigLost =>

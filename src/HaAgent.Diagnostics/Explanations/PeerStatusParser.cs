@@ -30,9 +30,6 @@ public static class PeerStatusParser
     /// <summary>The JSON key in the <c>haagent</c> object that is present while the WAL receiver hangs.</summary>
     public const string WalReceiverHungKey = "wal_receiver_hung";
 
-    /// <summary>The JSON key for <see cref="PeerResponse.Answered.Upstream"/>.</summary>
-    public const string UpstreamKey = "upstream";
-
     /// <summary>The JSON key for <see cref="PeerResponse.Answered.IsBoundByPromise"/>.</summary>
     public const string BoundByPromiseKey = "bound_by_promise";
 
@@ -83,7 +80,6 @@ public static class PeerStatusParser
             IsReplayingLocalWal = walSection.IsTrue(ReplayingLocalWalKey),
             IsStreaming =
                 WireFormat.ParseReplicationState(root.GetText("replication_state")) == ReplicationState.Streaming,
-            Upstream = new(extension.GetText(UpstreamKey) ?? ""),
             IsWalReceiverHung = extension.IsTrue(WalReceiverHungKey),
             IsBoundByPromise = extension.IsTrue(BoundByPromiseKey),
             ClusterTimeline = extension.GetInteger(ClusterTimelineKey) is >= 0 and <= uint.MaxValue

@@ -100,9 +100,6 @@ public sealed record Member
     /// </summary>
     public bool ReportsDcsRollback { get; init; }
 
-    /// <summary>Whether the member streams from a server that responds as a primary although no member leads.</summary>
-    public bool ReportsUnfencedPrimary { get; init; }
-
     /// <summary>Whether the member remembers a <c>standby_cluster</c> setting that the DCS has lost.</summary>
     public bool HasLostStandbyConfig { get; init; }
 

@@ -79,7 +79,6 @@ internal static partial class MemberRecordTask
             CopiedBytes = view.Postgres.CopiedBytes,
             Problem = NodeProblem.Describe(view),
             InvalidSettings = view.Settings.InvalidSettings,
-            ReportsUnfencedPrimary = OtherWriters.StreamsFromUnfencedPrimary(view),
             ReportsDcsRollback = view.State.Dcs.Rollback is not null,
             ClusterTimeline = view.State.Data.Record.HasNewerHistory ? default : view.State.Data.Record.ClusterTimeline,
             RollbackReports = view.HasLease() ? CountRollbackReports(view) : 0,

@@ -336,7 +336,7 @@ internal static class NodeProblem
         }
 
         var writer = OtherWriters.FindObstacle(view, ElectionRules.GetWriterCheck(view));
-        var needsOperator = writer is { IsUnfenced: true } or { Evidence: WriterEvidence.AnyReplicaConnected };
+        var needsOperator = writer is { IsUnfenced: true } or { Evidence: WriterEvidence.RejectsQuery };
         var obstacle = Eligibility.CheckData(view) ?? (needsOperator ? writer?.ToReason(view.At) : null);
         if (view.IsLeaderlessFor(NormalElectionTime))
         {

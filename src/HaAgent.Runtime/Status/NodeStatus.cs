@@ -189,10 +189,6 @@ public sealed record NodeStatus
     /// <summary>The server from which this member should stream; null if there is none.</summary>
     public Upstream? Upstream => View?.GetUpstream();
 
-    /// <summary>The member to which the applied <c>primary_conninfo</c> leads; null if there is none.</summary>
-    public NodeName? FollowedMember =>
-        View?.State.Server.AppliedConfiguration?.Follow is { Remote: null } upstream ? upstream.Name : null;
-
     public bool IsPaused => Settings.Pause;
 
     public bool IsLeader(Instant at) => at < LeaderUntil;

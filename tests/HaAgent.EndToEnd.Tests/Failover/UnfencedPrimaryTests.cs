@@ -90,45 +90,53 @@ public class UnfencedPrimaryTests : DataLossTestBase
         await AssertWritableAsync(replica.Name);
     }
 
-    [Fact]
-    [Slow]
-    public async Task PromotesNoCascadedReplica_WhileOnlyItsUpstreamReachesTheIdlePrimary()
+    [Theory]
+    [InlineData(true, false)]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    public async Task FailsOver_WhenTheConnectionToTheDeadPrimaryStaysOpen(bool isPortClosed, bool isManual)
     {
-        Assert.SkipWhen(await TestNetwork.GetUnavailableReasonAsync() is not null, "This test must create a network.");
-        await using var network = await TestNetwork.CreateAsync(["a", "b", "c"]);
-        var oldPrimary = await StartAsync(TwoNodes with { Nodes = 3, Network = network, UseWitness = false });
-        var replicas = Cluster.Nodes.Where(node => node != oldPrimary).ToList();
-        var (upstream, cascaded) = (replicas[0], replicas[1]);
-        SetTags(upstream, new() { ["nofailover"] = true });
-        SetTags(cascaded, new() { ["replicatefrom"] = upstream.Name });
-        await Eventually.HoldsAsync("the replica is cascaded", LongTimeout, async () =>
-            await upstream.QueryAsync("SELECT state FROM pg_stat_replication") == "streaming"
+        var parameters = new JsonObject { ["wal_receiver_timeout"] = 0 };
+        var oldPrimary = await StartAsync(
+            TwoNodes with
+            {
+                DcsOverrides = new() { ["postgresql"] = new JsonObject { ["parameters"] = parameters } },
+            }
         );
-        await Eventually.HoldsAsync("each replica reports its upstream", LongTimeout, async () =>
-            await ReadUpstreamAsync(upstream) == oldPrimary.Name && await ReadUpstreamAsync(cascaded) == upstream.Name
-        );
+        var replica = Cluster.Nodes.Single(node => node != oldPrimary);
+        await TestCluster.WaitUntilCaughtUpAsync(oldPrimary, [replica], LongTimeout);
+        if (isManual)
+        {
+            (await Cluster.Ctl.RunAsync(["pause", "--wait"])).EnsureSuccess();
+        }
 
-        await network.IsolateFromHostAsync(cascaded.Name, oldPrimary.Name);
+        // The suspended WAL sender keeps its connection open, as a lost host does.
         await oldPrimary.KillAgentAndGuardAsync();
-        await Eventually.HoldsAsync("the lease has expired", RecoveryTimeout, () =>
-            cascaded.FindDecisions("R70").Any()
-        );
-        await Eventually.AssertHoldsForAsync("the replica is not promoted", TimeSpan.FromSeconds(10), async () =>
-            !await cascaded.IsWritableAsync()
-        );
+        oldPrimary.SuspendPostgres();
+        if (isPortClosed)
+        {
+            LinuxProcesses.KillAll(() =>
+                [
+                    .. oldPrimary
+                        .GetPostgresProcesses()
+                        .Where(p => !p.Title.Contains("walsender", StringComparison.Ordinal)),
+                ]
+            );
+        }
 
-        await oldPrimary.RunPgCtlAsync("stop", "-m", "fast");
-        Assert.Same(cascaded, await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: oldPrimary));
+        await Cluster.ExpireLeaseAsync(oldPrimary);
+
+        if (isManual)
+        {
+            await Eventually.HoldsAsync("a failover is accepted", LongTimeout, async () =>
+                (await Cluster.Ctl.RunAsync(["failover", "--candidate", replica.Name, "--force"])).ExitCode == 0
+            );
+        }
+
+        Assert.Same(replica, await Cluster.WaitForLeaderAsync(RecoveryTimeout, otherThan: oldPrimary));
+        await AssertWritableAsync(replica.Name);
+        oldPrimary.KillPostgres();
     }
-
-    private static void SetTags(TestNode node, JsonObject tags)
-    {
-        node.WriteConfiguration(node.Configuration with { LocalOverrides = new() { ["tags"] = tags } });
-        Assert.True(node.Agent.Send(Signal.Hangup));
-    }
-
-    private static async Task<string?> ReadUpstreamAsync(TestNode node) =>
-        (string?)(await node.Rest.GetStatusAsync())?["haagent"]?["upstream"];
 
     private static async Task<bool> ReportsHungReceiverAsync(TestNode node) =>
         (bool?)(await node.Rest.GetStatusAsync())?["haagent"]?["wal_receiver_hung"] == true;

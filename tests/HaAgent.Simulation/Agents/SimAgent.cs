@@ -259,7 +259,6 @@ internal sealed class SimAgent
             Replayed = sql.Replayed,
             HasMoreToReplay = sql.HasMoreToReplay,
             IsStreaming = sql.IsStreaming,
-            Upstream = status.FollowedMember ?? NodeName.None,
             ClusterTimeline = status.ClusterTimeline,
             HasWriteFault = status.WriteFault != WriteFault.None,
             IsBoundByPromise = status.Decision.Reason.Id == ReasonId.FailsafePromiseActive,

@@ -277,7 +277,6 @@ public sealed class DcsRecordedSampleTests
             Slots = member.Slots,
             WalKey = member.WalKey,
             CheckpointerPid = (int?)member.CheckpointerPid,
-            ReportsUnfencedPrimary = member.ReportsUnfencedPrimary,
             ReportsDcsRollback = member.ReportsDcsRollback,
             ClusterTimeline = member.ClusterTimeline,
             HasLostStandbyConfig = member.HasLostStandbyConfig,

@@ -61,7 +61,6 @@ internal static class SampleRecords
         ShortTimingBlocker = First,
         CopiedBytes = new(1024),
         Problem = "the disk is full",
-        ReportsUnfencedPrimary = true,
         RollbackReports = 2,
     };
 

@@ -260,8 +260,8 @@ internal static class Candidates
 
     public static bool IsOtherCandidate(NodeView view, NodeName name) => GetOthers(view).Any(peer => peer.Name == name);
 
-    /// <summary>Returns how long an election waits for news of the previous leader.</summary>
-    public static TimeSpan GetFormerLeaderTimeout(NodeView view) =>
+    /// <summary>Returns how long an election waits for the previous leader's response.</summary>
+    private static TimeSpan GetFormerLeaderTimeout(NodeView view) =>
         view.Settings.Timing.IsTtlShort && view.State.Dcs.Loss is { Cause: LockEndCause.Expired, RevokedLeaseEnd: null }
             ? ExpiredShortLeaseTimeout
             : FormerLeaderTimeout;

@@ -19,7 +19,6 @@ internal static class ElectionRules
 {
     public static readonly ImmutableArray<Rule> All =
     [
-        new("R45", "Query the previous primary while this replica streams from it.", QueryUpstream),
         new("U90", "During a pause, stay out of the election unless an operator has named this node.", WaitIfPaused),
         new("R50", "Stay out of the election if this node is not eligible.", WaitIfIneligible)
         {
@@ -97,12 +96,6 @@ internal static class ElectionRules
         ),
         new("R90", "Try to acquire the leader lock.", AcquireAsBestCandidate),
     ];
-
-    // Even a replica that cannot be elected asks, because it may be the only member that reaches that server.
-    private static Decision? QueryUpstream(NodeView view) =>
-        view.State.Peers.PollingSince is null && !view.IsRequestedCandidate() && OtherWriters.MustQueryUpstream(view)
-            ? Candidates.PollOthers(view)
-            : null;
 
     private static Decision? WaitIfPaused(NodeView view) =>
         view.IsPaused() && !view.IsRequestedCandidate() ? new Wait(ReasonId.PauseReplica) : null;
@@ -193,7 +186,7 @@ internal static class ElectionRules
         OtherWriters.FindObstacle(view, GetWriterCheck(view)) switch
         {
             null => null,
-            { NeedsPoll: true, Until: null } => Candidates.PollOthers(view),
+            { NeedsPoll: true } => Candidates.PollOthers(view),
             var other => new Wait(
                 other.ToReason(view.At),
                 Instant.Min(other.Until ?? Instant.Never, GetRecheckTime(view))

@@ -27,8 +27,8 @@ internal static class OtherWriters
     public static bool Overrides(WriterCheck check, WriterEvidence evidence, bool isLeader) =>
         check switch
         {
-            // The operator can know more about a server that this node neither reaches nor receives WAL from.
-            WriterCheck.ManualFailover => evidence >= AnyReplicaConnected,
+            // The operator can know more about a server that neither reports its role nor sends WAL.
+            WriterCheck.ManualFailover => evidence >= RejectsQuery,
 
             // The leader has seen its server shut down. Its last WAL has only just arrived.
             WriterCheck.Switchover => evidence >= WalArrives,
@@ -76,19 +76,6 @@ internal static class OtherWriters
     /// <summary>Returns the servers that a poll queries directly, because their agents may have failed.</summary>
     public static IEnumerable<ServerAddress> GetServersToPoll(NodeView view) =>
         GetPreviousPrimaries(view).Where(server => server.ConnUrl is not null);
-
-    /// <summary>Returns whether this replica streams from a previous primary whose role it has to query.</summary>
-    public static bool MustQueryUpstream(NodeView view) =>
-        GetServersToPoll(view)
-            .Any(server => IsStreamingFrom(view, server.Name) && GetServerState(view, server.Name) is null);
-
-    /// <summary>Returns what this node publishes as <see cref="Member.ReportsUnfencedPrimary"/>.</summary>
-    /// <remarks>Streaming alone proves nothing, because a WAL receiver stays connected to a lost host.</remarks>
-    public static bool StreamsFromUnfencedPrimary(NodeView view) =>
-        view.IsLeaderless()
-        && view.State.Peers.Servers.Values.Any(server =>
-            server.State == RemoteServerState.Primary && IsStreamingFrom(view, server.Name)
-        );
 
     /// <summary>
     /// Returns the last leader, the last recorded primary, and the last member that has begun a promotion. They differ
@@ -193,54 +180,28 @@ internal static class OtherWriters
         var isStopped = HasAgentStoppedServer(view, name);
         var isAgentDown = GetAgentResponse(view, name) is PeerResponse.Unreachable { Failure: PeerFailure.Refused };
 
-        // A host that is up would have closed the replication connections if PostgreSQL had exited.
-        var isHostUp = isAgentDown || server is RemoteServerState.Rejected or RemoteServerState.Stopped;
+        // An open WAL connection does not show that a server runs, because it outlasts a lost host. But a firewall can
+        // refuse new connections too, so beside an open one a closed port counts only as silence.
+        var isConnected = IsStreamingFrom(view, name);
+        var hasExited = server == RemoteServerState.Stopped && !isConnected;
 
         // A running agent that does not know of the revocation of its lease would start its server again.
         var leaseEnd = view.State.Dcs.Loss?.RevokedLeaseEnd;
-        var staysStopped = isAgentDown && server == RemoteServerState.Stopped;
-
-        // A firewall that rejects packets leaves the connection to a dead server open until wal_receiver_timeout.
-        var isConnected = isHostUp && IsThisReplicaConnected(view, name, server);
+        var staysStopped = isAgentDown && hasExited;
         var evidence = server switch
         {
             RemoteServerState.Standby => InRecovery,
-            _ when !isStopped && IsReportedByReplica(view) => ServerReportsPrimary,
             null when address.ConnUrl is not null && WasPrimaryAtLastQuery(view, name) => ServerWasPrimary,
             _ when !isStopped && IsReceivingWal(view) => WalArrives,
             null when address.ConnUrl is not null && MustAwaitQuery(view, name, isAgentDown) => NotPolled,
             _ when isStopped => Stopped,
-            _ when isConnected && server != RemoteServerState.Stopped => ThisReplicaConnected,
             _ when view.At < leaseEnd && !staysStopped => LeaseEndedEarly,
-            _ when isConnected || (isHostUp && IsOtherReplicaConnected(view, name, server)) => AnyReplicaConnected,
-            RemoteServerState.Stopped => Stopped,
+            RemoteServerState.Rejected when isConnected => RejectsQuery,
+            _ when hasExited => Stopped,
             _ => view.IsPaused() && view.IsLeaderless() ? NotFencedInPause : NoLease,
         };
-
-        // If the query has failed at once, the replicas that still reach the server have had no time to report it.
-        var reportsDueAt = view.State.Dcs.Loss?.At + Candidates.GetFormerLeaderTimeout(view);
-        var awaitsReports = view.IsLeaderless() && view.At < reportsDueAt && server is not null && !isStopped;
-        return evidence switch
-        {
-            NoLease or Stopped when awaitsReports && MayReplicaReport(view, name, server) => new(
-                name,
-                NotPolled,
-                reportsDueAt
-            ),
-            LeaseEndedEarly => new(name, evidence, leaseEnd),
-            _ => new(name, evidence),
-        };
+        return new(name, evidence, Until: evidence == LeaseEndedEarly ? leaseEnd : null);
     }
-
-    /// <remarks>An election polls no member with <c>nofailover</c>, and does not wait for every response.</remarks>
-    private static bool MayReplicaReport(NodeView view, NodeName upstream, RemoteServerState? server) =>
-        IsOtherReplicaConnected(view, upstream, server)
-        || (view.Cluster?.Members ?? []).Any(member =>
-            member.Name != view.Self && member.IsStreaming && GetAgentResponse(view, member.Name) is null
-        );
-
-    private static bool IsReportedByReplica(NodeView view) =>
-        view.Cluster?.Members.Any(member => member.ReportsUnfencedPrimary && member.Name != view.Self) == true;
 
     private static PeerResponse? GetAgentResponse(NodeView view, NodeName name) =>
         Candidates.IsFresh(view, name, since: GetLastPromotionStart(view, name))
@@ -317,45 +278,6 @@ internal static class OtherWriters
             && sql.QueriedAt < lastChange.Since + idleTime;
     }
 
-    private static bool Follows(NodeView view, NodeName upstream) =>
-        view.State.Server.AppliedConfiguration?.Follow?.Name == upstream;
-
     private static bool IsStreamingFrom(NodeView view, NodeName upstream) =>
-        Follows(view, upstream) && view.Sql() is { IsStreaming: true };
-
-    /// <remarks>
-    /// A firewall or a proxy can refuse new connections to a server that still runs. But only a working WAL receiver
-    /// contradicts such a refusal, because one that hangs would miss the exit of the server.
-    /// </remarks>
-    private static bool IsThisReplicaConnected(NodeView view, NodeName upstream, RemoteServerState? server) =>
-        IsStreamingFrom(view, upstream) && !(server == RemoteServerState.Stopped && view.State.WriteHealth.HasFault);
-
-    /// <inheritdoc cref="IsThisReplicaConnected"/>
-    private static bool IsOtherReplicaConnected(NodeView view, NodeName upstream, RemoteServerState? server)
-    {
-        var streaming = Eligibility.GetFreshResponses(view).Where(peer => MayStreamFrom(peer.Answer, upstream));
-        return server == RemoteServerState.Stopped
-            ? streaming.Any(peer => HasWorkingWalReceiver(view, peer.Name, peer.Answer))
-            : streaming.Any(peer => !(Follows(view, upstream) && peer.Answer.IsWalReceiverHung));
-    }
-
-    /// <remarks>Patroni does not report its upstream, so its tags must show whether it follows a primary.</remarks>
-    private static bool MayStreamFrom(PeerResponse.Answered replica, NodeName primary)
-    {
-        var areBothKnown = !replica.Upstream.IsNone && !primary.IsNone;
-        return replica.IsStreaming && (areBothKnown ? replica.Upstream == primary : replica.Tags.ReplicateFrom.IsNone);
-    }
-
-    /// <remarks>
-    /// Only HaAgent checks its WAL receiver. A replica that is behind this node, and has received no WAL since it last
-    /// published its position, may be cut off. It then misses the exit of the server, and still reports streaming.
-    /// </remarks>
-    private static bool HasWorkingWalReceiver(NodeView view, NodeName replica, PeerResponse.Answered answer)
-    {
-        var hasAdvanced =
-            view.State.Dcs.LastWithLeader?.FindMember(replica) is { Position.IsKnown: true } earlier
-            && answer.Position > earlier.Position;
-        var mayBeCutOff = answer.Position < view.Position() && !hasAdvanced;
-        return !mayBeCutOff && !answer.HasWriteFault && view.Cluster?.FindMember(replica) is { RunsHaAgent: true };
-    }
+        view.State.Server.AppliedConfiguration?.Follow?.Name == upstream && view.Sql() is { IsStreaming: true };
 }

@@ -20,9 +20,10 @@ internal enum WriterEvidence
     ServerWasPrimary,
     WalArrives,
     NotPolled,
-    ThisReplicaConnected,
     LeaseEndedEarly,
-    AnyReplicaConnected,
+
+    /// <summary>The server from which this replica streams is running, but rejects the query for its role.</summary>
+    RejectsQuery,
     NotFencedInPause,
 
     // The member cannot write.
@@ -65,11 +66,7 @@ internal sealed record WriterAssessment(NodeName Member, WriterEvidence Evidence
     public bool NeedsPoll => Evidence is WriterEvidence.NotPolled or WriterEvidence.ServerWasPrimary;
 
     /// <summary>Whether the server runs although nothing is known to fence it.</summary>
-    public bool IsUnfenced =>
-        Evidence
-            is WriterEvidence.ServerReportsPrimary
-                or WriterEvidence.WalArrives
-                or WriterEvidence.ThisReplicaConnected;
+    public bool IsUnfenced => Evidence is WriterEvidence.ServerReportsPrimary or WriterEvidence.WalArrives;
 
     /// <summary>Returns the reason for waiting. The member must not be one that <see cref="CannotWrite"/>.</summary>
     public Reason ToReason(Instant now)

@@ -51,12 +51,6 @@ public abstract record PeerResponse
         public bool IsStreaming { get; init; }
 
         /// <summary>
-        /// The member to which the <c>primary_conninfo</c> of this member leads. <see cref="NodeName.None"/> if there
-        /// is none, or if the member runs Patroni.
-        /// </summary>
-        public NodeName Upstream { get; init; }
-
-        /// <summary>
         /// Whether the member's WAL receiver has exceeded <c>wal_receiver_timeout</c> without disconnecting. Always
         /// false if the member runs Patroni.
         /// </summary>

@@ -89,7 +89,6 @@ internal static class StatusDocument
             [PeerStatusParser.BoundByPromiseKey] = JsonText.Flag(
                 status.Decision.Reason.Id == ReasonId.FailsafePromiseActive
             ),
-            [PeerStatusParser.UpstreamKey] = status.FollowedMember?.Value,
             [PeerStatusParser.WalReceiverHungKey] = JsonText.Flag(node.Sql is { IsWalReceiverHung: true }),
             [PeerStatusParser.ReplayBlockerKey] = node.Sql?.ReplayBlocker,
             ["commits_wait"] = status.AreCommitsBlocked

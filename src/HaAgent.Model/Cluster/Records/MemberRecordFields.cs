@@ -76,9 +76,6 @@ public sealed record MemberRecordFields
     /// <inheritdoc cref="HaAgent.Model.Cluster.Member.ReportsDcsRollback"/>
     public bool ReportsDcsRollback { get; init; }
 
-    /// <inheritdoc cref="HaAgent.Model.Cluster.Member.ReportsUnfencedPrimary"/>
-    public bool ReportsUnfencedPrimary { get; init; }
-
     /// <inheritdoc cref="HaAgent.Model.Cluster.Member.HasLostStandbyConfig"/>
     public bool HasLostStandbyConfig { get; init; }
 

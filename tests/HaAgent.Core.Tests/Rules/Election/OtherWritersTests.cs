@@ -7,7 +7,6 @@ using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Requests;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Cluster;
-using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Housekeeping;
 using HaAgent.Shared.Nodes;
@@ -41,12 +40,8 @@ public class OtherWritersTests
         WriterCheck[] expected = evidence switch
         {
             InRecovery or Stopped or NoLease => [],
-            AnyReplicaConnected or NotFencedInPause => [WriterCheck.Election],
-            WalArrives or NotPolled or ThisReplicaConnected or LeaseEndedEarly =>
-            [
-                WriterCheck.Election,
-                WriterCheck.ManualFailover,
-            ],
+            RejectsQuery or NotFencedInPause => [WriterCheck.Election],
+            WalArrives or NotPolled or LeaseEndedEarly => [WriterCheck.Election, WriterCheck.ManualFailover],
             _ => Enum.GetValues<WriterCheck>(),
         };
         WriterCheck[] allowedBesideLeader =
@@ -60,49 +55,36 @@ public class OtherWritersTests
                 .Where(check => OtherWriters.FindObstacle(Create(evidence), check, leader) is not null);
     }
 
-    [Fact]
-    public void AllowsOnlyManualFailover_WhenIdleUpstreamRefusesConnections()
-    {
-        NodeView view = Create(ThisReplicaConnected).WithPeerServer("a", RemoteServerState.Stopped);
-
-        Assert.NotNull(OtherWriters.FindObstacle(view, WriterCheck.Election));
-        Assert.Null(OtherWriters.FindObstacle(view, WriterCheck.ManualFailover));
-    }
-
     [Theory]
-    [InlineData("d", RemoteServerState.Stopped, true)]
-    [InlineData("a", RemoteServerState.Stopped, false)]
-    [InlineData("", RemoteServerState.Stopped, false)]
-    [InlineData("d", RemoteServerState.Rejected, true)]
-    [InlineData("a", RemoteServerState.Rejected, false)]
-    [InlineData("", RemoteServerState.Rejected, false)]
-    public void IgnoresStreamingReplica_OnlyWhenItReportsAnotherUpstream(
-        string upstreamOfPeer,
-        RemoteServerState server,
-        bool cannotWrite
-    )
+    [InlineData(RemoteServerState.Stopped)]
+    [InlineData(RemoteServerState.Unreachable)]
+    public void AcquiresLock_WhenOnlyIdleConnectionsToThePrimaryRemain(RemoteServerState server)
     {
-        var following = FollowingA with { Follow = new(new("d"), "postgres://d") };
-        var given = Candidate(server: server)
-            .WithLeaderLost(leader: "d")
-            .WithCluster(c =>
-                c with
-                {
-                    Status = c.Status with { Primary = new(A, "postgres://a") },
-                    Members = [.. c.Members.Select(m => m with { RunsHaAgent = true })],
-                }
-            )
-            .WithState(s => s.With(new() { AppliedConfiguration = following }))
-            .WithPeer("c", Given.DefaultLsn.Value, change: peer =>
-                peer with
-                {
-                    IsStreaming = true,
-                    Upstream = new(upstreamOfPeer),
-                }
-            );
+        var given = Connected(server)
+            .WithPeer("c", Given.DefaultLsn.Value, change: peer => peer with { IsStreaming = true });
 
-        Assert.Equal(cannotWrite, OtherWriters.Assess(given).Single(found => found.Member == A).CannotWrite);
+        given.AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
+        given.WithFailoverRequest("", "b").AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsRequestedCandidate);
     }
+
+    [Fact]
+    public void AcquiresLock_WhenOnlyAnotherReplicaStreamsFromTheServerThatRejectsTheQuery() =>
+        Candidate(PeerFailure.Refused, RemoteServerState.Rejected)
+            .WithPeer("c", Given.DefaultLsn.Value, change: peer => peer with { IsStreaming = true })
+            .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
+
+    [Fact]
+    public void WaitsForRevokedLease_WhenPortIsClosedBesideAnOpenConnection() =>
+        Connected(RemoteServerState.Stopped)
+            .WithLeaderLost(early: true)
+            .AssertDecision<Decision.Wait>(ReasonId.LeaseExpiredEarly);
+
+    [Fact]
+    public void RespectsPause_WhenPortIsClosedBesideAnOpenConnection() =>
+        Connected(RemoteServerState.Stopped)
+            .Paused()
+            .WithFailoverRequest("a", "b")
+            .AssertDecision<Decision.Wait>(ReasonId.PrimaryMayBeRunning);
 
     [Fact]
     public void NeverAcquiresLock_WhenServerReportsPrimary()
@@ -152,31 +134,6 @@ public class OtherWritersTests
         Assert.Equal(expected, OtherWriters.Assess(given).Single(found => found.Member == A).Evidence.ToString());
     }
 
-    [Theory]
-    [InlineData(true, 1000, ReasonId.StillReceivingWal)]
-    [InlineData(false, 0, ReasonId.WaitingForPeers)]
-    [InlineData(false, 1000, ReasonId.AcquiringAsBestCandidate)]
-    public void UsesReportOfUnpolledReplica_WhenPrimaryRefusesConnections(
-        bool reports,
-        int elapsedMs,
-        ReasonId expected
-    )
-    {
-        var lostAt = Given.Now - TimeSpan.FromMilliseconds(elapsedMs);
-        var given = Create(Stopped).WithState(s => s.With(new() { Loss = s.Dcs.Loss! with { At = lostAt } }));
-        var replica = given.Build().Cluster!.Members[0] with
-        {
-            Name = new("d"),
-            Tags = Tags.None with { NoFailover = true },
-            ReplicationState = ReplicationState.Streaming,
-            ReportsUnfencedPrimary = reports,
-        };
-
-        var view = given.WithCluster(c => c with { Members = c.Members.Add(replica) });
-
-        Assert.Equal(expected, Decider.Decide(view).Decision.Reason.Id);
-    }
-
     [Fact]
     public void PollsPrimaryFromStatusKey_WhenAgentHasNeverSeenALeader()
     {
@@ -187,26 +144,6 @@ public class OtherWritersTests
 
         given.AssertDecision<Decision.PollPeers>(ReasonId.PollingPeers);
         Assert.Equal([primary], OtherWriters.GetServersToPoll(given));
-    }
-
-    [Theory]
-    [InlineData(true, 1000, ReasonId.StillReceivingWal)]
-    [InlineData(false, 0, ReasonId.WaitingForPeers)]
-    [InlineData(false, 1000, ReasonId.AcquiringAsBestCandidate)]
-    public void UsesReportOfStreamingReplica_WhenPrimaryIsUnreachable(bool reports, int elapsedMs, ReasonId expected)
-    {
-        var lostAt = Given.Now - TimeSpan.FromMilliseconds(elapsedMs);
-        var given = Candidate()
-            .WithPeer("c", Given.DefaultLsn.Value, change: peer => peer with { IsStreaming = true })
-            .WithCluster(c =>
-                c with
-                {
-                    Members = [.. c.Members.Select(m => m with { ReportsUnfencedPrimary = reports })],
-                }
-            )
-            .WithState(s => s.With(new() { Loss = s.Dcs.Loss! with { At = lostAt } }));
-
-        Assert.Equal(expected, Decider.Decide(given).Decision.Reason.Id);
     }
 
     [Fact]
@@ -250,7 +187,6 @@ public class OtherWritersTests
     [Theory]
     [InlineData(nameof(ServerReportsPrimary))]
     [InlineData(nameof(WalArrives))]
-    [InlineData(nameof(ThisReplicaConnected))]
     public void RejectsFailover_AndExplainsHowToStopTheServer(string evidence)
     {
         var given = Create(Enum.Parse<WriterEvidence>(evidence))
@@ -276,19 +212,21 @@ public class OtherWritersTests
             WalArrives => Candidate()
                 .WithState(s => s.With(new() { LastWalChange = new(Given.DefaultLsn, Given.Now) })),
             NotPolled => WithExpiredLeader(),
-            ThisReplicaConnected => Candidate(server: RemoteServerState.Rejected)
-                .WithState(s => s.With(new() { AppliedConfiguration = FollowingA })),
             LeaseEndedEarly => Candidate().WithLeaderLost(early: true),
-            AnyReplicaConnected => Candidate(PeerFailure.Refused)
-                .WithPeer("c", Given.DefaultLsn.Value, change: peer => peer with { IsStreaming = true }),
+            RejectsQuery => Connected(RemoteServerState.Rejected),
             NotFencedInPause => Candidate().Paused(),
             InRecovery => Candidate(server: RemoteServerState.Standby),
             Stopped => Candidate(PeerFailure.Refused, RemoteServerState.Stopped),
             _ => Candidate(),
         };
 
-    private static AppliedConfiguration FollowingA =>
-        new(Pid: 4711, AsPrimary: false, new(A, "postgres://a"), SettingsVersion: 0);
+    /// <summary>Returns a candidate that still streams from <c>a</c>, whose agent refuses connections.</summary>
+    private static Given Connected(RemoteServerState server)
+    {
+        var following = new AppliedConfiguration(4711, AsPrimary: false, new(A, "postgres://a"), SettingsVersion: 0);
+        return Candidate(PeerFailure.Refused, server)
+            .WithState(s => s.With(new() { AppliedConfiguration = following }));
+    }
 
     private static Given WithReservation(Given given, ServerAddress server, Instant at)
     {

@@ -214,11 +214,6 @@ internal static class WriteGateExamples
                     }
                 )
         ),
-        Expect<PollPeers>(
-            ReasonId.PollingPeers,
-            "During a pause, a replica still streams from the primary whose lease has expired",
-            FollowingOldLeader(Given.Replica().Paused().WithLeaderLost())
-        ),
         Expect<Wait>(
             ReasonId.StillReceivingWal,
             "The leader's lease has expired, and its commits still arrive",
@@ -231,9 +226,9 @@ internal static class WriteGateExamples
                 .WithUnreachablePeer("a", PeerFailure.Refused)
                 .WithState(s => s with { Peers = s.Peers with { PollingSince = Given.Now, Servers = [] } })
         ),
-        Expect<Wait>(
-            ReasonId.StillReceivingWal,
-            "The leader's agent is dead, and its idle PostgreSQL is still connected",
+        Expect<AcquireLock>(
+            ReasonId.AcquiringAsBestCandidate,
+            "The leader's agent is dead, and its PostgreSQL is unreachable but still connected",
             FollowingOldLeader(Candidate()).WithUnreachablePeer("a", PeerFailure.Refused)
         ),
         Expect<Wait>(
@@ -274,10 +269,10 @@ internal static class WriteGateExamples
         ),
         Expect<Wait>(
             ReasonId.PrimaryMayBeRunning,
-            "The leader's agent is dead, and another replica still streams from it",
-            Candidate()
+            "The leader's agent is dead, and the server from which this replica streams rejects the query",
+            FollowingOldLeader(Candidate())
                 .WithUnreachablePeer("a", PeerFailure.Refused)
-                .WithPeer("c", DefaultLsn, change: answer => answer with { IsStreaming = true })
+                .WithPeerServer("a", RemoteServerState.Rejected)
         ),
         Expect<Wait>(
             ReasonId.WaitingForReclaim,

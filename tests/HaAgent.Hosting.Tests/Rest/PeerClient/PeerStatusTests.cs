@@ -283,16 +283,6 @@ public class PeerStatusTests
         Assert.Equal(new PeerResponse.Unreachable(PeerFailure.TimedOut), PeerStatusParser.Parse("<html>"u8.ToArray()));
     }
 
-    [Theory]
-    [InlineData("""{"xlog": {}, "haagent": {"upstream": "n2"}}""", "n2")]
-    [InlineData("""{"xlog": {}}""", "")]
-    public void ParsesUpstream(string body, string upstream)
-    {
-        var response = PeerStatusParser.Parse(Encoding.UTF8.GetBytes(body));
-
-        Assert.Equal(new NodeName(upstream), Assert.IsType<PeerResponse.Answered>(response).Upstream);
-    }
-
     private static CtlOptions WithCredentials(string user, string password) =>
         new() { Authentication = new(user, password) };
 
