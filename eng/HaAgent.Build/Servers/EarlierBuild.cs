@@ -5,14 +5,14 @@ using HaAgent.Build.Processes;
 namespace HaAgent.Build.Servers;
 
 /// <summary>Compiles the version of HaAgent from which the upgrade test starts, from the git history.</summary>
-/// <remarks>The ordinary build has the same formats as the native one, and takes much less time.</remarks>
+/// <remarks>
+/// That is the previous release or, before the first release, the current commit, whose source archive has another
+/// version number. The ordinary build has the same formats as the native one, and takes much less time.
+/// </remarks>
 internal static class EarlierBuild
 {
     /// <summary>The variable that names a directory with the earlier <c>haagent</c> and <c>haagentctl</c>.</summary>
     public const string Variable = "HAAGENT_TEST_EARLIER_BUILD";
-
-    /// <summary>Before the first release, the test starts from the commit that has added this file.</summary>
-    private const string VersionPolicy = "docs/adr/0089-version-policy.md";
 
     /// <summary>Returns the directory that <see cref="Variable"/> names, or else that of a cached build.</summary>
     /// <exception cref="BuildException">The git history lacks the commit, or the compilation failed.</exception>
@@ -23,22 +23,22 @@ internal static class EarlierBuild
             return Path.GetFullPath(ready);
         }
 
-        var revision = await Git.FindEarlierReleaseAsync(cancellation) is [_, ..] tag
-            ? tag
-            : await Git.FindAdditionAsync(VersionPolicy, cancellation);
+        var release = await Git.FindEarlierReleaseAsync(cancellation);
+        var revision = release.Length > 0 ? release : await Git.FindHeadAsync(cancellation);
         if (revision.Length == 0)
         {
             throw new BuildException("The upgrade test needs the git history.");
         }
 
-        var directory = Path.Join(Paths.Artifacts, "earlier-build", revision);
+        var cache = Path.Join(Paths.Artifacts, "earlier-build");
+        var directory = Path.Join(cache, revision);
         if (!Directory.Exists(directory))
         {
             Console.WriteLine($"Compiling {revision} for the upgrade test");
+            Paths.DeleteDirectory(cache);
 
             // An interrupted compilation must not look like a complete one.
             var partial = directory + ".partial";
-            Paths.DeleteDirectory(partial);
             await CompileAsync(revision, partial, cancellation);
             Directory.Move(partial, directory);
         }

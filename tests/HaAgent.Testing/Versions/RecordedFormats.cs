@@ -6,8 +6,9 @@ namespace HaAgent.Testing.Versions;
 
 /// <summary>Compares the stable formats with their samples in <c>tests/Formats/VERSION</c>.</summary>
 /// <remarks>
-/// A sample is a set of facts: the fields of a <c>.json</c> file, or the lines of any other file. The current code may
-/// add facts, but must keep each recorded one. See docs/adr/0089-version-policy.md.
+/// A sample is a set of facts: the fields of a <c>.json</c> file, or the lines of any other file. A test fails if the
+/// code no longer produces one of them. Until a version is released, its samples are simply recorded again. See
+/// docs/adr/0089-version-policy.md.
 /// </remarks>
 public static class RecordedFormats
 {
@@ -95,8 +96,8 @@ public static class RecordedFormats
                 $"""
                 The code {fault} these parts of {Path.GetRelativePath(Checkout.RootDirectory!, file)}:
                   {string.Join("\n  ", missing)}
-                docs/reference/versions.md promises them. Restore them, and add any new form beside the old one.
-                Only if that version has not been released, record it again: {RecordCommand}
+                If the change is intended and that version has not been released, record it again: {RecordCommand}
+                For a released version, docs/reference/versions.md promises these parts, so restore them.
                 """
             );
         }
