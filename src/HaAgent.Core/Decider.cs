@@ -65,6 +65,12 @@ public static class Decider
             OnFailure = RuleFailure.Skip,
         },
         new(
+            "End of a pause",
+            "This rule keeps the following ones from acting on a reading that was taken during a pause.",
+            _ => true,
+            ResumeRules.All
+        ),
+        new(
             "Handover during archiving",
             "These rules hand over the leader lock while an exiting agent waits for the WAL archiver.",
             HandoverRules.IsWaitingForArchiver,

@@ -23,6 +23,10 @@ public sealed record Observed(NodeView View) : NodeEvent;
 /// <summary>A query between two cycles has found the WAL senders of an idle primary unchanged.</summary>
 public sealed record StandbysObserved(NodeView View) : NodeEvent;
 
+/// <summary>The data directory and the server have been read again because a pause has ended.</summary>
+/// <param name="StartedAt">The reading began at or after this time.</param>
+public sealed record ServerReadAfterPause(Instant StartedAt) : NodeEvent;
+
 /// <summary>The HA loop has woken up.</summary>
 /// <param name="At">The current instant.</param>
 /// <param name="IsShutdownRequested">Whether SIGTERM or SIGINT has been received.</param>

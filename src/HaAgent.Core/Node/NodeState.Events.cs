@@ -41,6 +41,7 @@ public sealed partial record NodeState
             Observed observed => ApplyReadings(observed.View),
             StandbysObserved observed => TrackWalSenders(observed.View).TrackStandbyProgress(observed.View),
             ServerAdopted adopted => ApplyStartupReading(adopted.View with { State = this }, adopted.Deadline),
+            ServerReadAfterPause read => this with { ServerReadAt = read.StartedAt },
             LoopWoken woken => this with
             {
                 Leadership = woken.IsRoutine ? Leadership : Leadership.WithEarlyRenewal(woken.At),

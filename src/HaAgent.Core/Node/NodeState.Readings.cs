@@ -36,6 +36,7 @@ public sealed partial record NodeState
         (state, view) => state.TrackWriteHealth(view),
         // The settings.
         (state, view) => state.TrackPause(view),
+        (state, view) => state.CompleteResume(view),
         (state, view) => state.TrackRemotePrimary(view),
         // The DCS. A rollback must be known before anything is concluded from the snapshot.
         (state, view) => state.TrackDcsChanges(view),
@@ -480,8 +481,8 @@ public sealed partial record NodeState
     }
 
     /// <summary>
-    /// Handles the start and the end of a pause. When a pause ends, a server that is not writable is checked for
-    /// divergence. A primary whose lease is missing or about to expire gets one attempt to obtain a lease.
+    /// Handles the start and the end of a pause. During a pause, the operator may start or promote any server, so the
+    /// earlier responses of the other members no longer count, and a server that is not writable may have diverged.
     /// </summary>
     private NodeState TrackPause(NodeView view)
     {
@@ -490,23 +491,43 @@ public sealed partial record NodeState
             return this;
         }
 
-        var state = this with { WasPaused = view.IsPaused() };
         if (view.IsPaused())
         {
-            return state;
+            return this with { WasPaused = true, ResumedAt = null };
         }
 
+        return this with
+        {
+            WasPaused = false,
+            ResumedAt = view.At,
+            Peers = Peers.WithoutReadings(),
+            Divergence = view.MayBeWritable() ? Divergence : Divergence.WithCheckDue(),
+        };
+    }
+
+    /// <summary>
+    /// Gives a primary whose lease is missing or about to expire after a pause one attempt to obtain a lease. Only a
+    /// reading from after the pause shows that there is no such primary.
+    /// </summary>
+    private NodeState CompleteResume(NodeView view)
+    {
+        if (ResumedAt is not { } resumedAt)
+        {
+            return this;
+        }
+
+        var resumed = this with { ResumedAt = null };
         if (!view.MayBeWritable())
         {
-            return state with { Divergence = Divergence.WithCheckDue() };
+            return ServerReadAt >= resumedAt ? resumed : this;
         }
 
         if (view.HasLease() && view.At < Leadership.Authority.FenceAt)
         {
-            return state;
+            return resumed;
         }
 
-        return state with
+        return resumed with
         {
             Leadership = Leadership.WithPauseEnded(view.At, view.Settings.RetryTimeout),
         };

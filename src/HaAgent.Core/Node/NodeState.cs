@@ -100,6 +100,12 @@ public sealed partial record NodeState
     /// <summary>Whether the cluster was paused at the last reading.</summary>
     public bool WasPaused { get; internal init; }
 
+    /// <summary>When a pause ended, until the local server has been read again; otherwise null.</summary>
+    public Instant? ResumedAt { get; internal init; }
+
+    /// <summary>The time of the last <see cref="ServerReadAfterPause"/>; null if there was none.</summary>
+    private Instant? ServerReadAt { get; init; }
+
     /// <summary>
     /// The server outside this cluster that a standby cluster follows; null if this is not a standby cluster.
     /// </summary>

@@ -282,6 +282,7 @@ public enum ReasonId
     PauseReplica,
     PauseWaitingToPromote,
     PauseRestartReplica,
+    ReadingServerAfterPause,
 
     // Requests
     RequestAdmitted,

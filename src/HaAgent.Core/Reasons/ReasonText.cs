@@ -296,6 +296,7 @@ public static class ReasonText
             PauseReplica => $"no action. I am ({self}), a secondary, and following a leader ({facts.Node})",
             PauseWaitingToPromote => "waiting to become primary after promote...",
             PauseRestartReplica => "starting after demotion",
+            ReadingServerAfterPause => "the pause has ended; checking the state of PostgreSQL",
 
             // Requests and shutdown
             RequestAdmitted when facts.Text is { } action => $"accepted an operator's request for {action}",

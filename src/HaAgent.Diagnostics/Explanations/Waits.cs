@@ -177,6 +177,7 @@ internal static class Waits
             GuardFired or KilledProcessesRemain or WaitingForServerExit => new WaitEnd.Action(
                 "the processes are killed, and the lock is released even if they cannot exit"
             ),
+            ReadingServerAfterPause => new WaitEnd.Action("the server responds, or the probe times out"),
             CatchingUpFromReplica => new WaitEnd.Action("the other members are tried in turn"),
             Held => new WaitEnd.Action("the operation finishes or is rolled back"),
             JobRunning => new WaitEnd.Action("the job finishes, times out or is canceled"),

@@ -20,10 +20,13 @@ public interface IServerProbe
     /// </summary>
     void RequestProbe();
 
-    /// <summary>Like <see cref="RequestProbe"/>, but only runs the status query, and reads no files.</summary>
+    /// <summary>
+    /// Like <see cref="RequestProbe"/>, but only runs the status query or, if no server was running, checks whether one
+    /// has been started.
+    /// </summary>
     void RequestQuery();
 
-    /// <summary>Polls the server, and returns a reading of the data directory that began after the call.</summary>
+    /// <summary>Polls the directory and the server after the call began, and returns the former's state.</summary>
     Task<DataDirectory> ReadDirectoryAsync();
 
     /// <summary>Returns a reading taken after this call began. Concurrent callers share one probe.</summary>

@@ -30,6 +30,12 @@ internal static class CallbackPlanner
             return (reported, null);
         }
 
+        // The server may have been started since the last reading, which was taken during the pause.
+        if (view.State.ResumedAt is not null)
+        {
+            return (reported, null);
+        }
+
         // If the lease guard stopped the primary before this agent started, the previous agent had hung or crashed and
         // could not report the stop. Assume that the callback scripts still consider this host the primary, because
         // they may have left a virtual IP address here.

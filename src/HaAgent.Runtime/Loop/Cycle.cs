@@ -46,6 +46,7 @@ internal sealed class Cycle(
     private readonly RepeatFilter _electionSteps = new(loop.Clock, LogLevel.Information, TimeSpan.FromSeconds(10));
     private ConfigDocument? _appliedConfig;
     private (string RuleId, ReasonId Reason) _lastLogged;
+    private Instant? _lastResumedAt;
     private bool _guardFiringLogged;
     private bool _heartbeatDue;
     private bool _tickDue;
@@ -218,6 +219,13 @@ internal sealed class Cycle(
 
     private void StartHousekeeping(NodeView view)
     {
+        // A task that relied on the old reading could configure a newly promoted server as a standby.
+        if (view.State.ResumedAt is { } resumedAt)
+        {
+            loop.Background.Track(ReadServerAfterPauseAsync(resumedAt));
+            return;
+        }
+
         // Housekeeping publishes WAL positions, and those writes should follow a lease renewal rather than overlap with
         // it. So start housekeeping only if no DCS request sent by a rule is pending.
         if (
@@ -238,6 +246,19 @@ internal sealed class Cycle(
         loop.Faults.Run("the check of the archive", () =>
             dependencies.Postgres.SetArchiveUse(ArchivePolicy.GetUse(view))
         );
+    }
+
+    /// <summary>Reads the server once for each end of a pause.</summary>
+    private async Task ReadServerAfterPauseAsync(Instant resumedAt)
+    {
+        if (resumedAt == _lastResumedAt)
+        {
+            return;
+        }
+
+        _lastResumedAt = resumedAt;
+        await loop.Faults.RunAsync("a probe of PostgreSQL", dependencies.Postgres.ReadDirectoryAsync);
+        loop.Node.ApplyAndWake(new ServerReadAfterPause(resumedAt));
     }
 
     private NodeView Observe()

@@ -49,6 +49,12 @@ public sealed class HaLoop : IDisposable
     /// </summary>
     private static readonly TimeSpan UpstreamChangeProbeInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>
+    /// How often to look for a server that the operator may start during a pause. A primary fails its health checks
+    /// until the agent has found it and acquired the lock.
+    /// </summary>
+    private static readonly TimeSpan ManualStartProbeInterval = TimeSpan.FromSeconds(1);
+
     /// <summary>The interval of the queries while commits wait for a standby that does not advance.</summary>
     private static readonly TimeSpan StallProbeInterval = TimeSpan.FromMilliseconds(100);
 
@@ -336,6 +342,12 @@ public sealed class HaLoop : IDisposable
         {
             _dependencies.Postgres.RequestProbe();
             next = Instant.Min(next, Now + UpstreamChangeProbeInterval);
+        }
+
+        if (_cycle.LastView is { } view && view.IsPaused() && !view.IsRunning())
+        {
+            _dependencies.Postgres.RequestQuery();
+            next = Instant.Min(next, Now + ManualStartProbeInterval);
         }
 
         if (_cycle.LastView?.Requests.Any(request => !request.IsAdmitted) == true)

@@ -43,6 +43,35 @@ public class PauseModeTests : ClusterTestBase
         await AssertNoSplitBrainAsync();
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task KeepsPrimary_WhenItIsStartedOrPromotedJustBeforeThePauseEnds(bool promotesReplica)
+    {
+        // With a long loop_wait, no routine poll finds the new primary before the pause ends.
+        var leader = await StartAsync(new() { TtlSeconds = 60, LoopWaitSeconds = 20 });
+        var primary = promotesReplica ? Cluster.Nodes.First(node => node != leader) : leader;
+        await RunCtlAsync("pause", "--wait");
+        await leader.RunPgCtlAsync("stop");
+        await Eventually.HoldsAsync(
+            "the agent releases the leader lock of its stopped server",
+            ShortTimeout,
+            async () => await Cluster.ReadDcsKeyAsync("leader") is null
+        );
+
+        var log = $"--log={Path.Combine(leader.RootDirectory, "by-hand.log")}";
+        await (promotesReplica ? primary.RunPgCtlAsync("promote") : primary.RunPgCtlAsync("start", log));
+        var postmaster = primary.FindPostmasterPid();
+        await primary.QueryAsync($"INSERT INTO {WriterClient.Table} VALUES (1)");
+        await RunCtlAsync("resume");
+
+        await Cluster.WaitForLeaderAsync(primary, LongTimeout);
+        await Cluster.WaitForReplicasAsync(2, LongTimeout);
+        Assert.Equal(postmaster, primary.FindPostmasterPid());
+        Assert.Equal("1", await primary.QueryAsync($"SELECT count(*) FROM {WriterClient.Table}"));
+        await AssertNoSplitBrainAsync();
+    }
+
     [Fact]
     public async Task KeepsPrimaryWritable_WhenAgentStopsLeaseEndsAndDcsFails()
     {

@@ -242,6 +242,29 @@ public class NodeStateTransitionTests
         );
     }
 
+    [Fact]
+    public void GrantsProvisionalAuthority_WhenOnlyTheReadingAfterThePauseShowsAPrimary()
+    {
+        var resumed = StateAfter.Readings(Given.Stopped().WithState(s => s.With(new() { WasPaused = true })));
+        Assert.Equal(Given.Now, resumed.ResumedAt);
+
+        var state = StateAfter.Readings(Given.Primary().WithState(_ => resumed));
+
+        Assert.IsType<WriteAuthority.Provisional>(state.Leadership.Authority);
+        Assert.Null(state.ResumedAt);
+    }
+
+    [Theory]
+    [InlineData(-1, false)] // The reading belongs to the end of an earlier pause.
+    [InlineData(0, true)]
+    public void RegardsServerAsStopped_OnlyByAReadingFromAfterThePause(int readAtSeconds, bool isComplete)
+    {
+        var read = new ServerReadAfterPause(Given.Now + TimeSpan.FromSeconds(readAtSeconds));
+        var given = Given.Stopped().WithState(s => s.With(new() { WasPaused = true }).Apply(read));
+
+        Assert.Equal(isComplete, StateAfter.Readings(given).ResumedAt is null);
+    }
+
     [Theory]
     [InlineData(27)]
     [InlineData(29)] // The guard's deadline has passed.

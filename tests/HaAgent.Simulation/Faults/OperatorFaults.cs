@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.State.Requests;
+using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Simulation.Cluster;
 
@@ -8,6 +9,8 @@ namespace HaAgent.Simulation.Faults;
 /// <summary>Operator actions, performed at random times.</summary>
 internal static class OperatorFaults
 {
+    private const string ManualRestart = "server restarted manually in a pause";
+
     public static readonly ImmutableArray<FaultKind> All =
     [
         new("switchover", 8, Switchover),
@@ -19,6 +22,7 @@ internal static class OperatorFaults
         new("restart scheduled", 5, ScheduleRestart),
         new("reinitialize requested", 6, Reinitialize),
         new("pause and resume", 4, Pause),
+        new(ManualRestart, 3, RestartDuringPause) { MinHits = 50 },
         new("leader key deleted manually", 4, DeleteLeaderKey),
         new("leader key put manually", 4, PutLeaderKey),
         new("configuration changed", 4, ChangeConfig),
@@ -205,6 +209,37 @@ internal static class OperatorFaults
         context.Cluster.PutConfig(pause: true);
         context.RecordHit("pause and resume");
         return new("", context.Random.Seconds(5, 60), () => context.Cluster.PutConfig(pause: false));
+    }
+
+    /// <summary>Stops a server during a pause, and starts it just before the pause ends.</summary>
+    private static ActiveFault RestartDuringPause(FaultContext context)
+    {
+        var node = context.PickNode();
+        var stopAfter = context.Random.Seconds(1, 3);
+        var startAfter = stopAfter + context.Random.Seconds(1, 4);
+        var wasStopped = false;
+        context.Cluster.PutConfig(pause: true);
+        context.World.Time.After(stopAfter, () =>
+        {
+            wasStopped = IsInMaintenance() && node.Server.HasProcesses;
+            if (wasStopped)
+            {
+                node.Server.StopManually(StopMode.Fast);
+            }
+        });
+        context.World.Time.After(startAfter, () =>
+        {
+            var isIdle = !node.Server.HasProcesses && node.Server.Tool is null;
+            if (wasStopped && isIdle && IsInMaintenance() && node.Server.Directory.Branch is not null)
+            {
+                node.Server.StartManually();
+                context.RecordHit(ManualRestart);
+            }
+        });
+        return new($"{node}", startAfter + context.Random.Seconds(0, 2), () => context.Cluster.PutConfig(pause: false));
+
+        // The operator proceeds only if the pause has taken effect, as after "pause --wait".
+        bool IsInMaintenance() => context.Cluster.IsPausedInDcs && node.Agent?.StatusCache.Latest?.IsPaused == true;
     }
 
     private static ActiveFault? DeleteLeaderKey(FaultContext context)

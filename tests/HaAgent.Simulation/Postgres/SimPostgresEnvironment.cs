@@ -58,6 +58,11 @@ internal sealed class SimPostgresEnvironment(SimWorld world)
 
     internal void RaiseDeadlineMissed(SimPostgresServer server) => DeadlineMissed?.Invoke(server);
 
+    /// <summary>Raised when an agent goes on to start a server that an operator has already started.</summary>
+    public event Action<SimPostgresServer>? ManualStartOverlooked;
+
+    internal void RaiseManualStartOverlooked(SimPostgresServer server) => ManualStartOverlooked?.Invoke(server);
+
     /// <summary>Raised when a server sends a commit acknowledgement, even if the client never receives it.</summary>
     public event Action<CommitAck>? CommitAcknowledged;
 

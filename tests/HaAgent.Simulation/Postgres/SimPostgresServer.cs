@@ -12,6 +12,7 @@ namespace HaAgent.Simulation.Postgres;
 internal sealed class SimPostgresServer : IGuardedServer
 {
     private readonly SimServerOutages _outages;
+    private SimServerInstance? _manualInstance;
 
     public SimPostgresServer(SimPostgresEnvironment environment, SimHost host, string name)
     {
@@ -247,6 +248,17 @@ internal sealed class SimPostgresServer : IGuardedServer
     {
         Log(isFull ? "the disk is full" : "the disk has free space again");
         Faults.IsDiskFull = isFull;
+    }
+
+    /// <summary>Whether the running postmaster is one that an operator has started.</summary>
+    public bool IsStartedManually => Instance is { Postmaster.IsDead: false } && Instance == _manualInstance;
+
+    public void StartManually()
+    {
+        if (Start() is null)
+        {
+            _manualInstance = Instance;
+        }
     }
 
     public void PromoteManually()

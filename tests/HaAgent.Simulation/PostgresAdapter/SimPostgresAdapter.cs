@@ -76,7 +76,7 @@ internal sealed class SimPostgresAdapter : IPostgresServer
 
     public async Task<DataDirectory> ReadDirectoryAsync()
     {
-        await _monitor.PollDirectoryAsync();
+        await _monitor.PollNowAsync();
         return Latest.Directory;
     }
 

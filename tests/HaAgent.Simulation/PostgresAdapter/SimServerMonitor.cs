@@ -38,6 +38,11 @@ internal sealed class SimServerMonitor
         context.ProcessChanged += OnProcessChanged;
     }
 
+    private bool WasStartedSinceLastPoll =>
+        _context.MonitoredInstance is null
+        && _context.Server is { Instance.Postmaster.IsDead: false, Faults.IsDiskHung: false }
+        && _context.Server.Instance != _instanceInPidFile;
+
     /// <summary>Takes the first reading synchronously, before the HA loop starts.</summary>
     public void PollAtStartup()
     {
@@ -100,6 +105,16 @@ internal sealed class SimServerMonitor
         return _cache.Latest with { Sql = reading.Result ?? new SqlReading.Unknown("the query timed out") };
     }
 
+    /// <summary>Reads the data directory, and then queries the server if it is running.</summary>
+    public async Task PollNowAsync()
+    {
+        await PollDirectoryAsync().ConfigureAwait(false);
+        if (_context.MonitoredInstance is not null)
+        {
+            await QueryAsync(_context.Now + HeartbeatTimeout, CancellationToken.None).ConfigureAwait(false);
+        }
+    }
+
     private void OnProcessChanged()
     {
         // The recorded end of the WAL is out of date once a server has started.
@@ -139,7 +154,7 @@ internal sealed class SimServerMonitor
 
     private async Task PollOnceAsync()
     {
-        var disk = _isQueryOnly ? Task.CompletedTask : PollDirectoryAsync();
+        var disk = _isQueryOnly && !WasStartedSinceLastPoll ? Task.CompletedTask : PollDirectoryAsync();
         if (_context.MonitoredInstance is null || _instanceInPidFile != _context.MonitoredInstance)
         {
             // Wait for the directory poll, which may find a postmaster and provides the address to connect to.
@@ -272,6 +287,11 @@ internal sealed class SimServerMonitor
 
     private async Task<SqlReading> RunQueryAsync()
     {
+        if (WasStartedSinceLastPoll)
+        {
+            await PollDirectoryAsync().ConfigureAwait(false);
+        }
+
         if (_context.MonitoredInstance is not { } instance)
         {
             return new SqlReading.Unknown("PostgreSQL is not running");

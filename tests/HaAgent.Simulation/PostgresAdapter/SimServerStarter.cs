@@ -35,6 +35,11 @@ internal sealed class SimServerStarter(SimAdapterContext context, SimServerMonit
                 return await WaitUntilReadyAsync(readyDeadline, cancellationToken).ConfigureAwait(false);
         }
 
+        if (context.Server.IsStartedManually)
+        {
+            context.Server.Environment.RaiseManualStartOverlooked(context.Server);
+        }
+
         if (plan.Follow is { } follow && !follow.ConnUrl.StartsWith("postgres", StringComparison.Ordinal))
         {
             return Failed($"cannot follow {follow.Name}: its conn_url is invalid: '{follow.ConnUrl}'");

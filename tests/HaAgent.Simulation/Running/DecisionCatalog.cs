@@ -102,6 +102,7 @@ internal static class DecisionCatalog
             PeerIsAhead,
             YieldingToRequestedCandidate,
             PauseNotRunning,
+            ReadingServerAfterPause,
             PauseReplica
         ),
         .. Kinds<Decision.WriteConfig>(RestoringConfig, RegisteringCluster),

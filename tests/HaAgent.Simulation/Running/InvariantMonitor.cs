@@ -179,6 +179,17 @@ internal sealed class InvariantMonitor
         servers.PromoteIssued += OnPromoteIssued;
         servers.DeadlineMissed += server =>
             _cluster.Violations.Add("deadline", $"{server.Name} is made writable after its deadline");
+        servers.ManualStartOverlooked += server =>
+        {
+            // During a pause, only a requested restart starts a server, and the operator may be faster than that job.
+            if (!_cluster.IsPausedInDcs)
+            {
+                _cluster.Violations.Add(
+                    "resume",
+                    $"the agent of {server.Name} starts a server that is already running"
+                );
+            }
+        };
         servers.MissingWalConfirmed += standby =>
             _cluster.Violations.Add("S4", $"{standby.Name} has diverged, and confirms commits that it lacks");
         servers.RewindStarted += (target, _) => _dataRemoval.OnDataDestroyed(GetNode(target), "rewound");

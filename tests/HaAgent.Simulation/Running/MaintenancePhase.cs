@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Model.Server;
 using HaAgent.Simulation.Checkers;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Faults;
@@ -17,6 +18,7 @@ internal sealed class MaintenancePhase(FaultContext context)
         ("maintenance: refresh from a backup", phase => phase.RefreshFromBackup()),
         ("maintenance: two quick switchovers", phase => phase.SwitchOverTwice()),
         ("maintenance: etcd wiped in a pause", phase => phase.WipeDuringPause()),
+        ("maintenance: primary restarted manually in a pause", phase => phase.RestartDuringPause()),
     ];
 
     /// <summary>The timeout for steps that may include base backups and checkpoints.</summary>
@@ -100,6 +102,23 @@ internal sealed class MaintenancePhase(FaultContext context)
         );
         Cluster.PutConfig(pause: false);
         yield return PhaseWait.For(TimeSpan.FromSeconds(Cluster.LongestTtl + 10));
+    }
+
+    /// <summary>Ends the pause so soon after the start that the agent may not have seen the new server.</summary>
+    private IEnumerable<PhaseWait> RestartDuringPause()
+    {
+        var server = Cluster.LeaderNode!.Server;
+        Cluster.PutConfig(pause: true);
+        yield return PhaseWait.For(StepTimeout);
+        server.StopManually(StopMode.Fast);
+        yield return new(() => !server.HasProcesses, RecoveryTimeout, "the primary stops");
+        yield return PhaseWait.For(context.Random.Seconds(0, 3));
+        server.StartManually();
+        yield return new(() => server.IsWritable, RecoveryTimeout, "the primary starts");
+        yield return PhaseWait.For(context.Random.Seconds(0, context.Random.Pick([0.05, 3])));
+        Cluster.PutConfig(pause: false);
+        yield return PhaseWait.For(StepTimeout);
+        yield return new(() => server.IsStartedManually, TimeSpan.Zero, "the primary has kept running after the pause");
     }
 
     /// <summary>A switchover needs a synchronous standby, which the sites may not allow for this leader.</summary>

@@ -81,7 +81,9 @@ internal sealed partial class ScenarioRunner
         (@"(\w+)'s PostgreSQL is stopped manually", (runner, groups) =>
             runner.GetNode(groups[1].Value).Server.StopManually(StopMode.Fast)
         ),
-        (@"(\w+)'s PostgreSQL is started manually", (runner, groups) => runner.GetNode(groups[1].Value).Server.Start()),
+        (@"(\w+)'s PostgreSQL is started manually", (runner, groups) =>
+            runner.GetNode(groups[1].Value).Server.StartManually()
+        ),
         (@"(\w+)'s PostgreSQL is started manually as a standby", (runner, groups) =>
             StartAsStandby(runner.GetNode(groups[1].Value).Server)
         ),

@@ -239,6 +239,10 @@ internal sealed class StateOverrides
     {
         set => Add(s => s with { WasPaused = value });
     }
+    public Instant? ResumedAt
+    {
+        set => Add(s => s with { ResumedAt = value });
+    }
     public CheckpointState PromoteCheckpoint
     {
         set => Add(s => s with { Housekeeping = s.Housekeeping with { Checkpoint = value } });

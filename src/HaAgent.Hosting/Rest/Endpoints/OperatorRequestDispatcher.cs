@@ -1,13 +1,17 @@
 using HaAgent.Core.State.Requests;
 using HaAgent.Hosting.Rest.Http;
+using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Runtime.Requests;
 
 namespace HaAgent.Hosting.Rest.Endpoints;
 
 /// <summary>Passes operator requests to the HA loop, and waits for their results.</summary>
 /// <remarks>A request is not canceled when its client disconnects.</remarks>
-internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeProvider clock)
+internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, IServerProbe postgres, TimeProvider clock)
 {
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
+
     /// <summary>How long to wait for the HA loop to accept or reject a request.</summary>
     private static readonly TimeSpan AcceptTimeout = TimeSpan.FromSeconds(5);
 
@@ -37,6 +41,12 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
         (TimeSpan Duration, string Text)? timeout = null
     )
     {
+        // The operator may have started or promoted the server since the last probe.
+        if (request is OperatorRequest.Restart or OperatorRequest.Reinitialize)
+        {
+            await postgres.ProbeAsync(Instant.Now(clock) + ProbeTimeout, http.GetStoppingToken());
+        }
+
         if (requestQueue.TryEnqueue(request with { Origin = http.GetOrigin() }) is not { } pending)
         {
             return QueueFullResponse();

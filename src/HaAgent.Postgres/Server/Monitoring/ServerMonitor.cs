@@ -91,7 +91,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
     /// <summary>Starts a poll unless one is already running.</summary>
     public void RequestPoll() => StartPoll(repeat: false);
 
-    /// <summary>Starts a poll that reads no files, unless a poll is already running.</summary>
+    /// <summary>Starts a poll that reads the directory only for a new server, unless a poll is running.</summary>
     public void RequestQuery() => StartPoll(repeat: false, isQueryOnly: true);
 
     /// <summary>
@@ -347,7 +347,8 @@ internal sealed class ServerMonitor : IAsyncDisposable
 
     private async Task PollOnceAsync()
     {
-        var diskPoll = _isQueryOnly ? Task.CompletedTask : PollDiskAsync();
+        var readsDirectory = !_isQueryOnly || await WasStartedSinceLastPollAsync();
+        var diskPoll = readsDirectory ? PollDiskAsync() : Task.CompletedTask;
         if (_context.Postmaster.Process is not ServerProcess.Running knownProcess || _pidFile?.Pid != knownProcess.Pid)
         {
             // The server's address is not known yet, so wait for the disk poll. It reads the address from the PID file,
@@ -378,6 +379,22 @@ internal sealed class ServerMonitor : IAsyncDisposable
 
         await diskPoll;
         await PollStartupAsync();
+    }
+
+    /// <summary>Returns whether a new PID file shows that another program has started the stopped server.</summary>
+    /// <remarks>This is much cheaper than a poll, which scans the WAL of a stopped server.</remarks>
+    private async Task<bool> WasStartedSinceLastPollAsync()
+    {
+        if (_context.Postmaster.Process.IsRunning)
+        {
+            return false;
+        }
+
+        var file = await _context.Disk.TryRunAsync(
+            () => PostmasterPidFile.TryRead(_context.DataDirectory),
+            PidFileTimeout
+        );
+        return file is not null && file.Pid != _pidFile?.Pid;
     }
 
     private void CompareFiles()
@@ -626,6 +643,11 @@ internal sealed class ServerMonitor : IAsyncDisposable
             // This probe starts now, so later callers need a new one.
             _currentProbe = _nextProbe!;
             _nextProbe = null;
+        }
+
+        if (await WasStartedSinceLastPollAsync())
+        {
+            await PollAsync();
         }
 
         var process = _context.Postmaster.Process;

@@ -107,6 +107,10 @@ public class CallbackPlannerTests
     }
 
     [Fact]
+    public void ReportsNoDemotion_ByAReadingFromThePause() =>
+        Assert.Null(GetCallback(Given.Stopped().WithState(s => s.With(new() { ResumedAt = Given.Now })), Primary));
+
+    [Fact]
     public void ReportsDemotion_WhenPrimaryCrashedAndLockIsLost()
     {
         Assert.Equal("on_role_change demoted", GetCallback(Given.Stopped(), Primary));

@@ -153,6 +153,11 @@ internal static class PrimaryAndPauseExamples
             Given.Stopped().Paused()
         ),
         Expect<Decision.Wait>(
+            ReasonId.ReadingServerAfterPause,
+            "A pause has ended, and the last reading, from the pause, shows a stopped server",
+            Given.Stopped().WithState(s => s.With(new() { ResumedAt = Given.Now }))
+        ),
+        Expect<Decision.Wait>(
             ReasonId.DcsUnavailable,
             "During a pause, the DCS is unavailable and the primary's lease has expired",
             Given
