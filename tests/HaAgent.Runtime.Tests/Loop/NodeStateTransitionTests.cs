@@ -461,6 +461,20 @@ public class NodeStateTransitionTests
         Assert.True(after.Leadership.IsRenewalUnconfirmed);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void KeepsProvisionalAuthorityAfterRefusal_OnlyIfLockIsFree(bool isFree)
+    {
+        var provisional = new WriteAuthority.Provisional(Later + TimeSpan.FromSeconds(10));
+        NodeView view = Given.Primary().WithAuthority(provisional);
+        var refusal = LeaseResult.NotHeld("the lease has expired") with { IsFree = isFree };
+
+        var after = StateAfter.LeaseRequest(view.State, view.Settings, DcsRequest.Renewing, refusal, Later);
+
+        Assert.Equal(isFree, after.Leadership.Authority == provisional);
+    }
+
     [Fact]
     public void RevokesAuthority_WhenRenewalIsRefused() =>
         Assert.IsType<WriteAuthority.None>(

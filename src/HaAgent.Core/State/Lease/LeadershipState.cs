@@ -168,6 +168,11 @@ public sealed record LeadershipState
                 // becoming leader, so this node may acquire the lock again.
                 return withoutRequest with { RenewAt = retryAt, IsRenewalUnconfirmed = false };
 
+            case LeaseOutcome.NotHeld when completed.Result.IsFree && Authority is WriteAuthority.Provisional:
+                // The renewal concerned a lease that had expired during a pause or while the agent was down. The one
+                // attempt to acquire the lock is still to come, and its deadline is unchanged.
+                return withoutRequest with { RenewAt = retryAt, IsRenewalUnconfirmed = false };
+
             case LeaseOutcome.NotHeld:
                 return withoutRequest.WithoutLock() with
                 {
