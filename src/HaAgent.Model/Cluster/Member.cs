@@ -112,6 +112,9 @@ public sealed record Member
     /// </summary>
     public bool IsDataUnverified { get; init; }
 
+    /// <summary>Whether the agent stops its server and exits (<c>haagent.exiting</c>); false for Patroni.</summary>
+    public bool IsExiting { get; init; }
+
     /// <summary>Whether the member's write probe fails (<c>haagent.write_fault</c>).</summary>
     public bool HasWriteFault { get; init; }
 

@@ -84,6 +84,7 @@ internal static partial class MemberRecordTask
             RollbackReports = view.HasLease() ? CountRollbackReports(view) : 0,
             HasLostStandbyConfig = view.State.Data.Record.HasLostStandbyConfig,
             IsDataUnverified = view.State.Data.Record.IsUnverified,
+            IsExiting = view.State.IsShutdownRequested && !view.Settings.Pause,
             HasWriteFault = view.State.WriteHealth.HasFault,
             EarlyTakeover = EarlyTakeoverPolicy.GetStatus(view),
             StandbySlot = EarlyTakeoverPolicy.FindStandbySlot(view),

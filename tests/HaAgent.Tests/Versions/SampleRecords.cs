@@ -45,6 +45,7 @@ internal static class SampleRecords
         ClusterTimeline = new(4),
         HasLostStandbyConfig = true,
         IsDataUnverified = true,
+        IsExiting = true,
         HasWriteFault = true,
         EarlyTakeover = Member.EarlyTakeoverReady,
         StandbySlot = "west",

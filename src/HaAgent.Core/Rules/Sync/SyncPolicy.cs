@@ -241,10 +241,19 @@ internal static class SyncPolicy
             return false;
         }
 
-        var isAlone =
-            view.IsMemberListComplete()
-            && cluster.Members.All(member => member.Name == view.Self || member.Name == cluster.DeposedLeader);
-        return isAlone && !string.IsNullOrEmpty(GetInitialStandbyNames(view));
+        return IsAlone(view, cluster) && !string.IsNullOrEmpty(GetInitialStandbyNames(view));
+    }
+
+    /// <summary>Returns whether no other member is expected to become a synchronous standby soon.</summary>
+    private static bool IsAlone(NodeView view, ClusterState cluster)
+    {
+        var others = cluster.Members.Where(member => member.Name != view.Self);
+        if (cluster.FindMember(cluster.Sync.Leader) is { IsExiting: true } formerLeader)
+        {
+            return others.All(member => member.Name == formerLeader.Name || member.Tags.NoSync);
+        }
+
+        return view.IsMemberListComplete() && others.All(member => member.Name == cluster.DeposedLeader);
     }
 
     /// <summary>Returns whether the server was just promoted, and its commits wait for a standby to connect.</summary>

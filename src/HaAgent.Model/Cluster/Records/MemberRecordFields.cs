@@ -92,6 +92,9 @@ public sealed record MemberRecordFields
     /// <inheritdoc cref="HaAgent.Model.Cluster.Member.IsDataUnverified"/>
     public bool IsDataUnverified { get; init; }
 
+    /// <inheritdoc cref="HaAgent.Model.Cluster.Member.IsExiting"/>
+    public bool IsExiting { get; init; }
+
     /// <inheritdoc cref="HaAgent.Model.Cluster.Member.HasWriteFault"/>
     public bool HasWriteFault { get; init; }
 
