@@ -300,7 +300,7 @@ internal static class NodeProblem
             ? ElectionBlocked.Critical(
                 $"the switchover waits, because {writer.Description} does not respond and is not fenced during a pause",
                 "Make sure that its PostgreSQL is stopped. Then fail over, or resume the cluster.",
-                new AdviceCommands(view.Scope, view.Self).Failover()
+                new AdviceCommands(view.Scope, FindMemberWithMostWal(view)).Failover()
             )
             : Report(view, ElectionBlocked, writer.ToReason(view.At), view.Self);
     }
@@ -346,9 +346,9 @@ internal static class NodeProblem
                 ?? Eligibility.CheckQuorum(view);
         }
 
-        // The usual advice is a failover to this member, which could replace the cluster's data with another's.
+        // The usual advice is a failover, and one to this member could replace the cluster's data with another's.
         // A former standby cluster is expected to be on its source's timeline, and has advice of its own.
-        if (obstacle is { Id: not ReasonId.StandbyConfigLost } && IsOnUnrecordedTimeline(view))
+        if (obstacle is { Id: not ReasonId.StandbyConfigLost } && IsUnrecorded(view, view.Timeline()))
         {
             return ElectionBlocked.Critical(
                 $"the server is on timeline {view.Timeline()}, which no leader of this cluster has recorded",
@@ -357,8 +357,31 @@ internal static class NodeProblem
             );
         }
 
-        var member = obstacle?.Id == ReasonId.NotListedInFailsafe ? GetMemberToForget(view) : view.Self;
-        return obstacle is { } reason ? Report(view, ElectionBlocked, reason, member) : null;
+        return obstacle is { } reason ? Report(view, ElectionBlocked, reason, GetMemberForAdvice(view, reason)) : null;
+    }
+
+    /// <summary>Returns the member that the operator's command should name; null if that is not known yet.</summary>
+    private static NodeName? GetMemberForAdvice(NodeView view, Reason obstacle)
+    {
+        if (Waits.FindEnd(obstacle.Id) != Waits.MissingCommits)
+        {
+            return obstacle.Id == ReasonId.NotListedInFailsafe ? GetMemberToForget(view) : view.Self;
+        }
+
+        // Each member publishes its final position within one loop_wait.
+        return view.IsLeaderlessFor(view.Settings.LoopWait) ? FindMemberWithMostWal(view) : null;
+    }
+
+    /// <summary>Returns the member to which a failover would lose the fewest commits.</summary>
+    private static NodeName FindMemberWithMostWal(NodeView view)
+    {
+        var members =
+            from member in view.Cluster?.Members ?? []
+            where member.Position.IsKnown && !IsUnrecorded(view, member.Timeline)
+            orderby member.Timeline descending, member.Position descending, member.Tags.NoFailover, member.Name
+                != view.Self
+            select member.Name;
+        return members.FirstOrDefault(view.Self);
     }
 
     private static NodeName GetMemberToForget(NodeView view) =>
@@ -366,10 +389,10 @@ internal static class NodeProblem
             ? new(name)
             : view.State.Dcs.Loss?.Leader ?? new("PREVIOUS_LEADER");
 
-    private static bool IsOnUnrecordedTimeline(NodeView view) =>
+    private static bool IsUnrecorded(NodeView view, Timeline timeline) =>
         view.Settings.Standby is null
         && view.State.GetOwnTimelines() is { IsNewCluster: false, Cluster: { } cluster } own
-        && view.Timeline() > Timeline.Max(own.Newest, cluster.HighestTimeline);
+        && timeline > Timeline.Max(own.Newest, cluster.HighestTimeline);
 
     /// <summary>
     /// Returns whether a repair has failed since the server last stopped. Earlier failures are ignored, because they

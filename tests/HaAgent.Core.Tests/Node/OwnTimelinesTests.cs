@@ -65,7 +65,7 @@ public class OwnTimelinesTests
             .WithLeaderLost();
         view = view with
         {
-            At = view.At + TimeSpan.FromSeconds(6),
+            At = view.At + view.Settings.LoopWait,
             Postgres = view.Postgres with { Sql = view.Sql()! with { Timeline = new(timeline) } },
             State = view.State with { Dcs = view.State.Dcs with { Last = view.Cluster, RegisteredSince = view.At } },
         };

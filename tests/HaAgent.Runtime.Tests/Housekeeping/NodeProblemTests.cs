@@ -3,6 +3,7 @@ using HaAgent.Core.Rules.Repair;
 using HaAgent.Core.Rules.Requests;
 using HaAgent.Core.State.Repair;
 using HaAgent.Core.State.Server;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
@@ -52,6 +53,33 @@ public class NodeProblemTests
         var cause = FindingCatalog.DiskFull.Critical("no space is left", null, "Free some.", "df").From(view.Self);
 
         Assert.Matches(@"\[write_fault\].*\[disk_full\]", NodeProblem.Describe(view with { CheckFindings = [cause] }));
+    }
+
+    [Theory]
+    [InlineData(-1, 10, "--candidate b")]
+    [InlineData(0, 10, "--candidate b")]
+    [InlineData(1, 10, "--candidate c")]
+    [InlineData(-1, 6, "why")] // The key of c may be outdated.
+    public void AdvisesFailover_OnlyToMemberWithMostWal(int bytesAhead, int leaderlessSeconds, string expected)
+    {
+        var other = Given.CreateMember("c", PostgresRole.Replica) with
+        {
+            Position = new((ulong)((long)Given.DefaultLsn.Value + bytesAhead)),
+        };
+        NodeView view = Given
+            .Replica("b")
+            .WithSyncStandbys(quorum: 0)
+            .WithLeaderLost()
+            .WithCluster(cluster => cluster with { Members = [Given.CreateMember("b", PostgresRole.Replica), other] });
+        view = view with
+        {
+            At = view.At + TimeSpan.FromSeconds(leaderlessSeconds),
+            State = view.State with { Dcs = view.State.Dcs with { RegisteredSince = view.At } },
+        };
+
+        var finding = Assert.Single(NodeProblem.Find(view), found => found.Kind == FindingCatalog.ElectionBlocked);
+
+        Assert.Contains(expected, finding.Command, StringComparison.Ordinal);
     }
 
     [Fact]

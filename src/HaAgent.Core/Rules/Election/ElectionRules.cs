@@ -363,11 +363,12 @@ internal static class ElectionRules
             return LockOrigin.Switchover;
         }
 
-        if (!view.Settings.Sync.IsOn || view.Cluster?.Sync is not { Voters.IsEmpty: false } sync)
+        if (!view.Settings.Sync.IsOn || view.Cluster?.Sync is not { IsActive: true } sync)
         {
             return LockOrigin.ManualFailover;
         }
 
+        // A standby confirms commits before /sync lists it, so any member may have some even if the list is empty.
         var isElectable = sync.Quorum == 0 ? sync.Lists(view.Self) : SyncElection.CountMissingVotes(view) == 0;
         var hasEveryCommit = isElectable && !Eligibility.FindDataObstacles(view).Any();
         return hasEveryCommit ? LockOrigin.ManualFailover : LockOrigin.ForcedFailover;
