@@ -23,6 +23,8 @@ internal static class NetworkFaults
         new("clients cut off", 5, CutClients),
         new("etcd member cut off", 5, CutEtcdMember),
         new("slow and lossy links", 5, DegradeLinks),
+        // MinHits is lower because this fault needs synchronous mode.
+        new("replication recovers late", 5, RecoverReplicationLate) { MinHits = 40 },
         // MinHits is lower because this fault needs failsafe mode and a promise that is given in time.
         new("agent killed after a failsafe promise", 14, KillAfterFailsafePromise) { MinHits = 40 },
     ];
@@ -113,6 +115,34 @@ internal static class NetworkFaults
     {
         var node = context.PickNode();
         return CutNodeLinks(context, node, "server isolated", GetAllLinks(context, node));
+    }
+
+    /// <summary>
+    /// Isolates the leader for a part of its lease. Its replication connections then stay silent for up to twice that
+    /// time, although it reaches the DCS again.
+    /// </summary>
+    private static ActiveFault? RecoverReplicationLate(FaultContext context)
+    {
+        if (context.Cluster.LeaderNode is not { Server.Instance: { } instance } leader)
+        {
+            return null;
+        }
+
+        if (instance.Senders.Streams.Any(stream => stream.Priority > 0))
+        {
+            context.RecordHit("replication recovers late");
+        }
+
+        var duration = context.Random.Seconds(0.5, context.Cluster.Plan.Ttl / 2.0);
+        var outage = CutLinks(context, $"{leader}", GetAllLinks(context, leader), duration);
+        context.World.Time.After(duration, () => outage.Heal?.Invoke());
+        context.Network.StallReplication(leader.Name);
+        var silence = duration + context.Random.Between(TimeSpan.Zero, 2 * duration);
+        return new($"{leader}, isolated for {duration.TotalSeconds:0.0} s", silence, () =>
+        {
+            outage.Heal?.Invoke();
+            context.Network.ResumeReplication(leader.Name);
+        });
     }
 
     /// <summary>Returns the links between a node and all other servers and etcd members.</summary>

@@ -7,6 +7,7 @@ namespace HaAgent.Simulation.Kernel;
 internal sealed class SimNetwork(VirtualTime time, SimRandom random)
 {
     private readonly HashSet<(string From, string To)> _cut = [];
+    private readonly HashSet<string> _replicationStalled = [];
     private readonly Dictionary<(string From, string To), LinkDegradation> _degradations = [];
 
     /// <summary>The number of messages that partitions and packet loss have dropped.</summary>
@@ -23,6 +24,14 @@ internal sealed class SimNetwork(VirtualTime time, SimRandom random)
 
     public void Heal(string from, string to) => _cut.Remove((from, to));
 
+    /// <summary>
+    /// Keeps the open replication connections of a host silent, even if its links work. After an outage, TCP's backoff
+    /// delays a connection with unacknowledged data for about as long again, while new connections work at once.
+    /// </summary>
+    public void StallReplication(string host) => _replicationStalled.Add(host);
+
+    public void ResumeReplication(string host) => _replicationStalled.Remove(host);
+
     public void Degrade(string from, string to, LinkDegradation degradation) => _degradations[(from, to)] = degradation;
 
     public void RemoveDegradation(string from, string to) => _degradations.Remove((from, to));
@@ -30,11 +39,16 @@ internal sealed class SimNetwork(VirtualTime time, SimRandom random)
     public void HealAll()
     {
         _cut.Clear();
+        _replicationStalled.Clear();
         _degradations.Clear();
     }
 
     /// <summary>Returns true if the link is not cut in this direction.</summary>
     public bool CanReach(string from, string to) => from == to || !_cut.Contains((from, to));
+
+    /// <summary>Returns true if an open replication connection delivers data in this direction.</summary>
+    public bool CanReplicate(string from, string to) =>
+        CanReach(from, to) && !_replicationStalled.Contains(from) && !_replicationStalled.Contains(to);
 
     /// <summary>Returns true if the link is neither cut nor degraded in this direction.</summary>
     public bool IsLinkHealthy(string from, string to) => CanReach(from, to) && !_degradations.ContainsKey((from, to));

@@ -54,6 +54,13 @@ internal sealed class SimReplicationStream
     /// <summary>The replay position in the standby's last reply or keepalive.</summary>
     public Lsn Replayed { get; private set; }
 
+    /// <summary>When the standby last confirmed more WAL.</summary>
+    public TimeSpan AdvancedAt { get; private set; }
+
+    /// <summary>True if the network delivers this connection's data in both directions.</summary>
+    public bool IsLinkUp =>
+        World.Network.CanReplicate(SenderHost, ReceiverHost) && World.Network.CanReplicate(ReceiverHost, SenderHost);
+
     /// <summary>True once the standby has caught up.</summary>
     public bool IsStreaming { get; private set; }
     public SimSlot? Slot { get; set; }
@@ -173,7 +180,7 @@ internal sealed class SimReplicationStream
             return;
         }
 
-        if (!World.Network.CanReach(SenderHost, ReceiverHost))
+        if (!World.Network.CanReplicate(SenderHost, ReceiverHost))
         {
             // TCP retransmits until the link recovers or the connection times out.
             _isSendScheduled = true;
@@ -215,7 +222,7 @@ internal sealed class SimReplicationStream
         }
 
         _receiver.Receiver.Flush(limit);
-        if (World.Network.CanReach(ReceiverHost, SenderHost))
+        if (World.Network.CanReplicate(ReceiverHost, SenderHost))
         {
             var replayed = _receiver.Replayed;
             RunInSender(() => OnReply(limit, replayed));
@@ -234,6 +241,7 @@ internal sealed class SimReplicationStream
         }
 
         _lastReplyAt = World.Time.Now;
+        AdvancedAt = limit > Flushed ? World.Time.Now : AdvancedAt;
         Flushed = Lsn.Max(Flushed, limit);
         Replayed = Lsn.Max(Replayed, replayed);
         IsStreaming = true;
@@ -249,10 +257,9 @@ internal sealed class SimReplicationStream
             return;
         }
 
-        var isConnected = World.Network.AreConnected(ReceiverHost, SenderHost);
         var areBothRunning = !IsSenderFrozen && !_sender.Backends.IsFrozen && !_receiver.Backends.IsFrozen;
         var isOpen = _isSenderOpen && IsReceiverWorking;
-        if (isOpen && isConnected && areBothRunning)
+        if (isOpen && IsLinkUp && areBothRunning)
         {
             _lastReplyAt = World.Time.Now;
             Replayed = Lsn.Min(Flushed, _receiver.Replayed);
@@ -287,7 +294,7 @@ internal sealed class SimReplicationStream
     /// <summary>Notifies the walreceiver that the walsender has exited, unless the link is cut.</summary>
     private void NotifyReceiverOfClose()
     {
-        if (!_isSenderOpen && _isReceiverOpen && World.Network.CanReach(SenderHost, ReceiverHost))
+        if (!_isSenderOpen && _isReceiverOpen && World.Network.CanReplicate(SenderHost, ReceiverHost))
         {
             World.Time.After(_random.Milliseconds(0.2, 2), () => _receiver.Backends.Deliver(CloseReceiver));
         }
@@ -295,7 +302,7 @@ internal sealed class SimReplicationStream
 
     private void NotifySenderOfClose()
     {
-        if (!_isReceiverOpen && _isSenderOpen && World.Network.CanReach(ReceiverHost, SenderHost))
+        if (!_isReceiverOpen && _isSenderOpen && World.Network.CanReplicate(ReceiverHost, SenderHost))
         {
             World.Time.After(_random.Milliseconds(0.2, 2), () => RunInSender(CloseSender));
         }

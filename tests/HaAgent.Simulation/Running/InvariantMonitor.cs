@@ -35,6 +35,7 @@ internal sealed class InvariantMonitor
     private readonly DataRemovalChecker _dataRemoval;
     private readonly HandoverChecker _handovers;
     private readonly SynchronousModeChecker _synchronous;
+    private readonly LastStandbyChecker _lastStandby;
     private readonly ElectionChecker _elections;
     private readonly WriteOutcomeChecker _writeOutcomes;
     private readonly TimelineUniquenessChecker _timelines;
@@ -73,6 +74,7 @@ internal sealed class InvariantMonitor
         _dataRemoval = new(cluster);
         _handovers = new(cluster, Judge);
         _synchronous = new(cluster, Truth, Judge);
+        _lastStandby = new(cluster);
         _elections = new(cluster, Judge);
         _writeOutcomes = new(cluster, Judge);
         _timelines = new(cluster, Judge);
@@ -117,6 +119,9 @@ internal sealed class InvariantMonitor
         _client.AboutToWrite += _slotLoss.Sample;
         _client.AboutToWrite += _failsafeAvailability.Sample;
         _cluster.EventApplied += _failsafePromises.OnEventApplied;
+        _cluster.EventApplied += _lastStandby.OnEventApplied;
+        _cluster.IterationCompleted += _lastStandby.OnIterationCompleted;
+        _cluster.Etcd.KeyChanged += _lastStandby.OnKeyChanged;
         _cluster.Etcd.KeyChanged += OnKeyChanged;
         _cluster.Etcd.Faults.ReplyLost += lost =>
             Count(lost.WasApplied ? "fault reply lost" : "reply lost, nothing applied");

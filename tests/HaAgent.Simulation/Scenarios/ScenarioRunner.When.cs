@@ -116,6 +116,11 @@ internal sealed partial class ScenarioRunner
         ),
         (@"(\w+) is isolated", (runner, groups) => runner.Isolate(groups)),
         (@"all links are healed", (runner, _) => runner.World.Network.HealAll()),
+        (@"all links are healed, except for (\w+)'s replication connections", (runner, groups) =>
+        {
+            runner.World.Network.HealAll();
+            runner.World.Network.StallReplication(runner.GetNode(groups[1].Value).Name);
+        }),
         (@"etcd holds an election", (runner, _) => runner.Cluster.Etcd.Faults.ForceElection()),
         (@"etcd is compacted", (runner, _) => runner.Cluster.Etcd.Faults.Compact()),
         (@"(.+), as soon as (\w+) decides (\w+)", (runner, groups) =>

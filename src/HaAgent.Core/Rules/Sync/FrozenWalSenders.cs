@@ -12,27 +12,12 @@ namespace HaAgent.Core.Rules.Sync;
 /// <remarks>See docs/adr/0041-promotion-deadline-and-frozen-wal-senders.md.</remarks>
 internal static class FrozenWalSenders
 {
-    /// <summary>The time to notice a stall and to remove the standby, including an election in the DCS.</summary>
-    private static readonly TimeSpan RemovalTime = TimeSpan.FromSeconds(3.5);
-
-    /// <summary>The time that a resumed WAL sender has to advance.</summary>
-    private static readonly TimeSpan ResumptionTime = TimeSpan.FromSeconds(1.5);
-
-    /// <summary>With a short <c>loop_wait</c>, one slow <c>fsync</c> must not make commits asynchronous.</summary>
-    private static readonly TimeSpan MinDisconnectTimeout = TimeSpan.FromSeconds(3.5);
+    /// <summary>A resumed WAL sender must advance before its standby counts as stalled.</summary>
+    private static readonly TimeSpan ResumeTimeout = WalSenderProgress.StallTimeout - TimeSpan.FromSeconds(1.5);
 
     /// <summary>Returns the WAL senders that should be resumed if a signal has stopped them.</summary>
-    public static IEnumerable<WalSender> GetStalled(NodeView view)
-    {
-        if (!view.Settings.Sync.IsOn || !view.HasValidAuthority())
-        {
-            return [];
-        }
-
-        // Resume a WAL sender before its standby counts as disconnected.
-        var timeout = GetDisconnectTimeout(view.Settings) - ResumptionTime;
-        return GetStalledFor(view, timeout < WalSenderProgress.StallTimeout ? timeout : WalSenderProgress.StallTimeout);
-    }
+    public static IEnumerable<WalSender> GetStalled(NodeView view) =>
+        view.Settings.Sync.IsOn && view.HasValidAuthority() ? GetStalledFor(view, ResumeTimeout) : [];
 
     /// <summary>Returns whether a standby no longer counts as connected, because its WAL sender has stalled.</summary>
     public static bool IsDisconnected(NodeView view, string name) =>
@@ -57,19 +42,11 @@ internal static class FrozenWalSenders
     }
 
     /// <summary>
-    /// In mode <c>on</c>, commits wait for up to one <c>loop_wait</c>, as after a closed connection. Quorum mode
-    /// waits for <c>ttl</c>, after which the member key of a lost host expires.
+    /// Silence may come from the primary's own link, and the standby is then needed for the failover. The member key of
+    /// a lost host expires after <c>ttl</c>.
     /// </summary>
-    private static TimeSpan GetDisconnectTimeout(HaSettings settings)
-    {
-        if (settings.Sync.Mode == SyncMode.Quorum)
-        {
-            return settings.Ttl > WalSenderProgress.StallTimeout ? settings.Ttl : WalSenderProgress.StallTimeout;
-        }
-
-        var timeout = settings.LoopWait - RemovalTime;
-        return timeout > MinDisconnectTimeout ? timeout : MinDisconnectTimeout;
-    }
+    private static TimeSpan GetDisconnectTimeout(HaSettings settings) =>
+        settings.Ttl > WalSenderProgress.StallTimeout ? settings.Ttl : WalSenderProgress.StallTimeout;
 
     private static IEnumerable<WalSender> GetStalledFor(NodeView view, TimeSpan duration) =>
         (view.Sql()?.WalSenders ?? []).Where(sender => view.State.WalSenders.HasStalledFor(sender, duration));
