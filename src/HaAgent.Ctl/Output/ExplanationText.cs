@@ -32,6 +32,11 @@ internal sealed class ExplanationText(bool useColor)
             AppendLine("", takeover);
         }
 
+        if (explanation.StandbyExchange is { } exchange)
+        {
+            AppendLine("", exchange);
+        }
+
         foreach (var site in explanation.Sites)
         {
             AppendLine("", $"If site {site.Name} is lost, {site.Outcome}.", site.IsTolerated ? null : AnsiColor.Yellow);

@@ -20,6 +20,7 @@ public static class ClusterExplainer
             Summary = summary,
             Forecast = $"{premise}, {DescribeOutcome(survey, forecast)}",
             EarlyTakeover = EarlyTakeoverForecast.Describe(survey, forecast),
+            StandbyExchange = DescribeStandbyExchange(survey),
             Health = ClusterFindings.Assess(survey),
             Operations = [.. survey.Cluster.Operations.Describe()],
             Sites = SiteForecast.Predict(survey),
@@ -139,6 +140,11 @@ public static class ClusterExplainer
             ? $"{subject} would be promoted ({obstacles})."
             : "no member would be promoted, because there is no other member.";
     }
+
+    private static string? DescribeStandbyExchange(ClusterSurvey survey) =>
+        survey.GetReport(survey.Cluster.LeaderName).Knowledge is { IsFastExchangeSpent: true }
+            ? "There would be no fast exchange of a stalled standby, because the last one was less than haagent.min_failover_interval ago."
+            : null;
 
     private static string DescribeLeadership(ClusterSurvey survey) =>
         (survey.Settings.Standby, survey.Settings.Sync.Mode) switch

@@ -17,6 +17,9 @@ public sealed record ClusterExplanation
     /// <summary>One sentence on whether an early takeover would happen; null if the cluster cannot use one.</summary>
     public string? EarlyTakeover { get; init; }
 
+    /// <summary>One sentence on a spent fast exchange of a standby; null if the leader may make one.</summary>
+    public string? StandbyExchange { get; init; }
+
     /// <summary>The answers to the four questions, and the findings.</summary>
     public required Assessment Health { get; init; }
 

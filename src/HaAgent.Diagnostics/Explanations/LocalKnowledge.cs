@@ -43,6 +43,9 @@ public sealed record LocalKnowledge(
 
     private static readonly TimeSpan MinStallTime = TimeSpan.FromSeconds(3);
 
+    /// <summary>Whether this leader must wait before its next fast exchange of a stalled standby.</summary>
+    public bool IsFastExchangeSpent { get; init; }
+
     /// <summary>Extracts the knowledge from a view. This is a pure function, which any thread may call.</summary>
     public static LocalKnowledge From(NodeView view, bool isLoopStalled)
     {
@@ -55,7 +58,10 @@ public sealed record LocalKnowledge(
             members.ToDictionary(member => member.Name.Value, member => member.ApiUrl!), // The filter excludes null.
             new ClientRouting(view.CanPausePoolers, view.Settings.HaProxy.PushesLeader, view.FloatingIp is not null),
             FindStalledStandbys(view.Sql(), view.State.WalSenders)
-        );
+        )
+        {
+            IsFastExchangeSpent = Core.Rules.Sync.StalledStandbys.IsFastExchangeSpent(view),
+        };
     }
 
     private static IEnumerable<FailedCondition> FindFailedConditions(NodeView view)

@@ -51,7 +51,7 @@ internal sealed class SyncReplicationManager(IDcs dcs, IServerReplication postgr
         if (SyncPolicy.GetNextChange(view) is { } change)
         {
             _warnings.ExpectChange(view, change);
-            loop.Node.Apply(CreateStartEvent(view, change));
+            loop.Node.Apply(SyncPolicy.CreateStartEvent(view, change));
             loop.Background.Track(RunStepAsync(view, change));
         }
     }
@@ -70,17 +70,6 @@ internal sealed class SyncReplicationManager(IDcs dcs, IServerReplication postgr
                 postgres.ResumeWalSenderAsync(sender.Pid)
             );
         }
-    }
-
-    private static SyncStepStarted CreateStartEvent(NodeView view, SyncPolicy.SyncChange change)
-    {
-        if (change is not SyncPolicy.SyncChange.SetStandbyNames names)
-        {
-            return new SyncStepStarted(view.Cluster?.Sync.Version);
-        }
-
-        var isPrimary = view.Sql() is { InRecovery: false };
-        return new SyncStepStarted(Overwrites: null, isPrimary ? names.Value : null);
     }
 
     private async Task RunStepAsync(NodeView view, SyncPolicy.SyncChange change)

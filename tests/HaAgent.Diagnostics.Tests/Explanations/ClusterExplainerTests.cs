@@ -2,6 +2,7 @@ using System.Text.Json;
 using HaAgent.Core;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
+using HaAgent.Core.State.Sync;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
@@ -93,6 +94,22 @@ public class ClusterExplainerTests
         );
         var survey = Healthy().Behind("c", 900).WithReport("a", report => report with { Knowledge = knowledge });
         Assert.Equal(700, ClusterExplainer.Explain(survey).BytesAtRisk);
+    }
+
+    [Fact]
+    public void ShowsSpentFastExchange()
+    {
+        var leader = Given.Primary().WithSyncStandbys(0, "b");
+        Assert.Null(ClusterExplainer.Explain(Healthy(leader).WithKnowledgeOf(leader)).StandbyExchange);
+
+        var exchange = new SyncStepStarted(new DcsVersion(1)) { Exchanged = ["c"], At = Given.Now };
+        var survey = Healthy(leader).WithKnowledgeOf(leader.WithState(state => state.Apply(exchange)));
+
+        Assert.Contains(
+            "min_failover_interval",
+            ClusterExplainer.Explain(survey).StandbyExchange,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]

@@ -37,6 +37,7 @@ internal static class NodeEventFormatter
         {
             JobSpec job => job.Label,
             ImmutableSortedDictionary<string, Instant> since => string.Join(' ', since.Keys),
+            ImmutableArray<string> names => string.Join(' ', names),
             LeaseResult answer => $"{answer.Outcome} {answer.Detail}".TrimEnd(),
             _ => $"{value}",
         };

@@ -17,6 +17,7 @@ internal sealed class SynchronousNode
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromMilliseconds(150);
 
     private NodeView _view;
+    private long _lastWrittenVersion = 100;
 
     /// <summary>
     /// Creates the node. Each later probe advances the clock by more than the time that the agent allows for a
@@ -91,6 +92,14 @@ internal sealed class SynchronousNode
         };
     }
 
+    /// <summary>Carries out the planned write of <c>/sync</c>.</summary>
+    public SynchronousNode WriteSyncKey()
+    {
+        var change = (SyncPolicy.SyncChange.WriteSyncKey)SyncPolicy.GetNextChange(_view)!;
+        Apply(SyncPolicy.CreateStartEvent(_view, change)).Apply(new SyncStepEnded(IsWritten: true, _view.At));
+        return WithSyncKey(++_lastWrittenVersion, "a", change.Quorum, [.. change.Standbys]);
+    }
+
     /// <summary>Simulates acquiring the leader lock and a promotion.</summary>
     public void Promote()
     {
@@ -124,6 +133,7 @@ internal sealed class SynchronousNode
     public SynchronousNode Advance(TimeSpan time)
     {
         _view = _view with { At = _view.At + time };
+        _view = _view.HasLeaderKey() ? Given.From(_view).WithLease(Given.Now - _view.At).Build() : _view;
         return this;
     }
 
@@ -135,6 +145,8 @@ internal sealed class SynchronousNode
 
     /// <summary>Whether the next probes find commits that wait for a standby.</summary>
     public bool HasWaitingCommits { get; set; }
+
+    public NodeView View => _view;
 
     public Instant Now => _view.At;
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using HaAgent.Core.Node;
 using HaAgent.Core.State.Sync;
 using HaAgent.Model.Server;
@@ -16,7 +17,7 @@ internal static class StalledStandbys
     /// <summary>Returns the synchronous standbys that are connected, but have stopped confirming WAL.</summary>
     public static IEnumerable<string> GetNames(NodeView view) =>
         view.State.Replication.ParsedNames.Names.Where(name =>
-            IsBlocking(view, name)
+            HasStalledBriefly(view, name)
             || view.State.WalSenders.HasStalled(name)
             || FrozenWalSenders.IsDisconnected(view, name)
         );
@@ -41,44 +42,57 @@ internal static class StalledStandbys
             return StandbyRank.Stalled;
         }
 
-        return IsBlocking(view, name) || IsSlowSubstitute(view, name) ? StandbyRank.Blocking : StandbyRank.Healthy;
+        return IsBlocking(view, name) ? StandbyRank.Blocking : StandbyRank.Healthy;
     }
 
-    /// <summary>Returns whether a replaced standby has recovered and caught up sooner than its substitute.</summary>
-    private static bool IsSlowSubstitute(NodeView view, string name)
+    /// <summary>Returns whether this leader has begun a fast exchange within <c>min_failover_interval</c>.</summary>
+    /// <remarks>
+    /// <c>/sync</c> is empty during an exchange. A failing link of the primary stalls each standby in turn, and would
+    /// keep it empty just when a failover is likely.
+    /// </remarks>
+    public static bool IsFastExchangeSpent(NodeView view) =>
+        view.Settings.Sync.Mode == SyncMode.On
+        && view.At < view.State.Replication.FastExchangeAt + view.Settings.StepDown.MinInterval;
+
+    /// <summary>Returns the standbys that a write of <c>/sync</c> removes only because of a short stall.</summary>
+    /// <param name="remaining">The standbys that the write lists.</param>
+    public static ImmutableArray<string> GetExchanged(NodeView view, ImmutableArray<string> remaining)
     {
-        var caughtUp = view.State.Replication.CaughtUp;
-        return view.Settings.Sync.Mode == SyncMode.On
-            && !caughtUp.Contains(name)
-            && caughtUp.Any(other => !IsSynchronous(view, other) && FindStall(view, other)?.IsRecent(view.At) == true);
+        if (view.Cluster is not { } cluster || cluster.Sync.Leader != view.Self)
+        {
+            return [];
+        }
+
+        var removed = cluster.Sync.Voters.Except(remaining, StringComparer.OrdinalIgnoreCase);
+        var eligible = cluster.Members.Where(SyncCandidates.MayBeSynchronous).Select(member => member.Name.Value);
+        return
+        [
+            .. removed
+                .Intersect(eligible, StringComparer.OrdinalIgnoreCase)
+                .Where(name => IsBlocking(view, name) && !view.State.WalSenders.HasStalled(name)),
+        ];
     }
 
     private static StandbyRank GetRankOfSubstitute(NodeView view, SqlReading.Answered sql, string name)
     {
         var senders = view.State.WalSenders;
-        if (sql.QueriedAt >= senders.GetBehindSince(name) + StandbyStall.MinTimeout)
+        if (sql.QueriedAt >= senders.GetBehindSince(name) + StandbyStall.Timeout)
         {
             return StandbyRank.NotAdvancing;
         }
 
         var own = FindStall(view, name);
-        var blocking = view.State.Replication.ParsedNames.Names.Where(other => IsBlocking(view, other));
-        if (blocking.Any(other => own?.Confirmed < FindStall(view, other)?.Awaited))
+        var synchronous = view.State.Replication.ParsedNames.Names;
+        if (
+            synchronous.Any(other => HasStalledBriefly(view, other) && own?.Confirmed < FindStall(view, other)?.Awaited)
+        )
         {
             return StandbyRank.Unsuitable;
         }
 
         // A stall is often the first sign of a failing primary, so keep the standby that can be promoted.
-        if (!CanBePromoted(view, name) && blocking.Any(other => CanBePromoted(view, other)))
-        {
-            return StandbyRank.Unsuitable;
-        }
-
-        // A recovered standby returns at once if its substitute cannot be promoted.
-        var isNeededForFailover = view.State.Replication.ParsedNames.Names.Any(other => !CanBePromoted(view, other));
-        return own?.IsRecent(sql.QueriedAt) == true && !isNeededForFailover
-            ? StandbyRank.Recovered
-            : StandbyRank.Healthy;
+        var replacesCandidate = synchronous.Any(other => IsBlocking(view, other) && CanBePromoted(view, other));
+        return replacesCandidate && !CanBePromoted(view, name) ? StandbyRank.Unsuitable : StandbyRank.Healthy;
     }
 
     private static bool CanBePromoted(NodeView view, string name) =>
@@ -91,6 +105,10 @@ internal static class StalledStandbys
         view.State.Replication.ParsedNames.Names.Contains(name, StringComparer.OrdinalIgnoreCase);
 
     private static bool IsBlocking(NodeView view, string name) =>
+        view.State.Replication.BeingExchanged.Contains(name)
+        || (HasStalledBriefly(view, name) && !IsFastExchangeSpent(view));
+
+    private static bool HasStalledBriefly(NodeView view, string name) =>
         view.Settings.Sync.Mode == SyncMode.On && FindStall(view, name) is { HasTimedOut: true };
 
     private static StandbyStall? FindStall(NodeView view, string name) =>

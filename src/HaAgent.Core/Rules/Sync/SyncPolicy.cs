@@ -92,6 +92,22 @@ internal static class SyncPolicy
         return state.IsReloadComplete ? PlanChange(view, sql, cluster) : null;
     }
 
+    /// <summary>Returns the event to apply before a change is made.</summary>
+    public static SyncStepStarted CreateStartEvent(NodeView view, SyncChange change)
+    {
+        if (change is SyncChange.SetStandbyNames names)
+        {
+            var isPrimary = view.Sql() is { InRecovery: false };
+            return new SyncStepStarted(Overwrites: null, isPrimary ? names.Value : null);
+        }
+
+        return new SyncStepStarted(view.Cluster?.Sync.Version)
+        {
+            Exchanged = change is SyncChange.WriteSyncKey key ? StalledStandbys.GetExchanged(view, key.Standbys) : [],
+            At = view.At,
+        };
+    }
+
     private static SyncChange? GetChangeForStandby(NodeView view, SqlReading.Answered sql)
     {
         if (view.IsStandbyLeader())

@@ -85,6 +85,15 @@ public sealed record StandbyProgress
     /// </summary>
     public bool MustEmptySyncKey { get; private init; }
 
+    /// <summary>When this primary last began a fast exchange of a stalled standby; null if it has begun none.</summary>
+    public Instant? FastExchangeAt { get; private init; }
+
+    /// <summary>
+    /// The standbys whose fast exchange is in progress. It ends when <see cref="StandbyNames"/> changes, or when
+    /// <c>/sync</c> lists them again because the substitute has failed.
+    /// </summary>
+    public ImmutableHashSet<string> BeingExchanged { get; private init; } = NoNames;
+
     private static ImmutableHashSet<string> NoNames { get; } =
         ImmutableHashSet<string>.Empty.WithComparer(StringComparer.OrdinalIgnoreCase);
 
@@ -106,6 +115,7 @@ public sealed record StandbyProgress
         {
             ProbedAt = sql.QueriedAt,
             WasPrimary = !sql.InRecovery,
+            FastExchangeAt = sql.InRecovery ? null : FastExchangeAt,
             CommitsWaitForStandbys = CommitsWaitForStandbys && sql.SynchronousStandbyNames.Length > 0,
             StreamedAt = StreamedAt.SetItems(
                 GetStreamingNames(confirmed, sql, deposed).Select(name => KeyValuePair.Create(name, sql.QueriedAt))
@@ -121,6 +131,7 @@ public sealed record StandbyProgress
                 IsReloadComplete = false,
                 CatchUpLsn = default,
                 CaughtUp = NoNames,
+                BeingExchanged = NoNames,
             };
         }
 
@@ -187,9 +198,9 @@ public sealed record StandbyProgress
     }
 
     /// <summary>
-    /// Resets the state when synchronous mode is off or the server is down. A step in progress and
-    /// <see cref="MustEmptySyncKey"/> are kept. So is <see cref="StreamedAt"/>, which gives the standbys time to
-    /// reconnect after a crash.
+    /// Resets the state when synchronous mode is off or the server is down. A step in progress,
+    /// <see cref="MustEmptySyncKey"/> and <see cref="FastExchangeAt"/> are kept. So is <see cref="StreamedAt"/>, which
+    /// gives the standbys time to reconnect after a crash.
     /// </summary>
     internal StandbyProgress Reset() =>
         None with
@@ -198,6 +209,7 @@ public sealed record StandbyProgress
             OverwrittenVersion = IsStepInProgress ? OverwrittenVersion : null,
             StreamedAt = StreamedAt,
             MustEmptySyncKey = MustEmptySyncKey,
+            FastExchangeAt = FastExchangeAt,
         };
 
     /// <summary>
@@ -217,6 +229,8 @@ public sealed record StandbyProgress
             IsStepInProgress = true,
             OverwrittenVersion = started.Overwrites,
             NamesWritten = started.StandbyNames ?? NamesWritten,
+            BeingExchanged = started.Overwrites is null ? BeingExchanged : NoNames.Union(started.Exchanged),
+            FastExchangeAt = started.Exchanged.IsEmpty ? FastExchangeAt : started.At,
         };
 
     internal StandbyProgress WithStepEnded(SyncStepEnded ended) =>
@@ -233,7 +247,13 @@ public sealed record StandbyProgress
 /// The version of <c>/sync</c> that the step replaces; null if the step sets <c>synchronous_standby_names</c>.
 /// </param>
 /// <param name="StandbyNames">The value that the step sets on a primary; otherwise null.</param>
-public sealed record SyncStepStarted(DcsVersion? Overwrites, string? StandbyNames = null) : NodeEvent;
+public sealed record SyncStepStarted(DcsVersion? Overwrites, string? StandbyNames = null) : NodeEvent
+{
+    /// <summary>The stalled standbys that the step removes from <c>/sync</c> in a fast exchange.</summary>
+    public ImmutableArray<string> Exchanged { get; init; } = [];
+
+    public Instant At { get; init; }
+}
 
 /// <summary>A step of the synchronous replication plan has succeeded or failed.</summary>
 /// <param name="IsWritten">

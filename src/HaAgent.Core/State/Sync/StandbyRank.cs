@@ -5,10 +5,7 @@ internal enum StandbyRank
 {
     Healthy,
 
-    /// <summary>It is not synchronous, and has recently recovered from a stall.</summary>
-    Recovered,
-
-    /// <summary>It is synchronous, and commits have waited for it while another standby was ahead.</summary>
+    /// <summary>It is synchronous, has stalled briefly, and may be replaced by a fast exchange.</summary>
     Blocking,
 
     /// <summary>It is not synchronous, and lacks the awaited WAL or cannot be promoted.</summary>

@@ -3,21 +3,13 @@ using HaAgent.Model.Values;
 
 namespace HaAgent.Core.State.Sync;
 
-/// <summary>Tracks the short stalls of one replication connection, and the backoff that they have caused.</summary>
+/// <summary>Tracks a short stall of one replication connection.</summary>
 /// <remarks>See docs/adr/0100-replace-a-stalled-standby.md.</remarks>
 /// <param name="Confirmed">The LSN that the standby has confirmed.</param>
 internal sealed record StandbyStall(Lsn Confirmed)
 {
-    /// <summary>The initial timeout. It allows for one TCP retransmission.</summary>
-    public static readonly TimeSpan MinTimeout = TimeSpan.FromMilliseconds(500);
-
-    private const int BackoffFactor = 4;
-
-    /// <summary>The timeout is reset after this long without a stall.</summary>
-    private static readonly TimeSpan BackoffDuration = TimeSpan.FromMinutes(5);
-
-    /// <summary>How long after a stall the standby does not displace another one.</summary>
-    private static readonly TimeSpan ReturnDelay = TimeSpan.FromSeconds(30);
+    /// <summary>This allows for one TCP retransmission.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
     /// Whether commits have waited for the whole timeout, while this standby confirmed nothing and another one was
@@ -30,35 +22,18 @@ internal sealed record StandbyStall(Lsn Confirmed)
 
     private Instant? OvertakenSince { get; init; }
 
-    private Instant? LastStalledAt { get; init; }
-
-    private TimeSpan Timeout { get; init; } = MinTimeout;
-
-    /// <summary>Returns whether the last stall is too recent for this standby to displace another one.</summary>
-    public bool IsRecent(Instant now) => now < LastStalledAt + ReturnDelay;
-
     /// <summary>Applies a probe of the primary.</summary>
     /// <param name="isOvertaken">Whether commits are waiting, and another standby is ahead of this one.</param>
     public StandbyStall WithProbe(Lsn confirmed, bool isOvertaken, SqlReading.Answered sql)
     {
         var now = sql.QueriedAt;
-        var next =
-            confirmed == Confirmed
-                ? this
-                : new(confirmed) { LastStalledAt = LastStalledAt, Timeout = GetNextTimeout(now) };
+        var next = confirmed == Confirmed ? this : new(confirmed);
         Instant? since = isOvertaken || next.HasTimedOut ? next.OvertakenSince ?? now : null;
-        var timeout = now < LastStalledAt + BackoffDuration ? next.Timeout : MinTimeout;
         return next with
         {
             Awaited = next.OvertakenSince is null ? sql.Position : next.Awaited,
             OvertakenSince = since,
-            Timeout = timeout,
-            HasTimedOut = now >= since + timeout,
-            LastStalledAt = now >= since + MinTimeout ? now : LastStalledAt,
+            HasTimedOut = now >= since + Timeout,
         };
     }
-
-    /// <summary>Backs off if the standby was only slow. A longer timeout would not have helped in an outage.</summary>
-    private TimeSpan GetNextTimeout(Instant now) =>
-        HasTimedOut && now < OvertakenSince + WalSenderProgress.StallTimeout ? Timeout * BackoffFactor : Timeout;
 }

@@ -22,7 +22,7 @@ public sealed record WalSenderProgress
     private ImmutableDictionary<string, Position> Confirmed { get; init; } =
         ImmutableDictionary.Create<string, Position>(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>The short stalls by PID, so that a new connection starts without a backoff.</summary>
+    /// <summary>The short stalls by PID.</summary>
     internal ImmutableDictionary<int, StandbyStall> Stalls { get; private init; } = [];
 
     private Instant ProbedAt { get; init; }

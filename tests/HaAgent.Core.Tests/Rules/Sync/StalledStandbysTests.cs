@@ -1,4 +1,5 @@
 using HaAgent.Core.Node;
+using HaAgent.Core.Rules.Sync;
 using HaAgent.Model.Settings;
 using HaAgent.Shared.Nodes;
 
@@ -21,9 +22,9 @@ public class StalledStandbysTests
     }
 
     [Theory]
-    [InlineData(5, Kept)]
-    [InlineData(6.5, Removed)]
-    public void WaitsAsWithoutSubstitute_WhenThatCannotBePromoted(double seconds, string expected) =>
+    [InlineData(9, Kept)]
+    [InlineData(10, Removed)]
+    public void MakesNoFastExchange_WhenSubstituteCannotBePromoted(double seconds, string expected) =>
         Assert.Equal(expected, Stall(CreatePrimary().WithNoFailoverTag("c"), seconds, ("b", 5), ("c", 0)));
 
     [Fact]
@@ -81,32 +82,91 @@ public class StalledStandbysTests
         Assert.Equal(Kept, node.Advance(TimeSpan.FromSeconds(1)).Probe("b", ("b", 9), ("c", 7)));
     }
 
-    [Fact]
-    public void ReturnsToStandby_WhenItCatchesUpBeforeItsSubstitute()
+    [Theory]
+    [InlineData(0, 9, Kept)]
+    [InlineData(0, 10, Removed)]
+    [InlineData(290, 1, Kept)]
+    [InlineData(300, 1, Removed)]
+    public void MakesOneFastExchangePerInterval(double secondsBetween, double seconds, string expected)
     {
-        var node = CreatePrimary();
-        Stall(node, seconds: 1, ("b", 9), ("c", 0));
-        node.WithSyncKey(2, "a").Probe("c", ("b", 9), ("c", 8));
+        var node = CreatePrimaryAfterExchange().Advance(TimeSpan.FromSeconds(secondsBetween));
 
-        Assert.Equal("names 'b'", node.Advance(TimeSpan.FromSeconds(1)).Probe("c", ("b", 0), ("c", 7)));
+        Assert.Equal(expected, Stall(node, seconds, ("b", 5), ("c", 0)));
     }
 
     [Fact]
-    public void BacksOff_WhenStandbyWasOnlySlow()
+    public void CompletesExchange_WhenStandbyRecovers()
     {
         var node = CreatePrimary();
-        Assert.Equal(Removed, Stall(node, seconds: 1, ("b", 9), ("c", 0)));
-        Assert.Equal(Kept, Stall(node, seconds: 1, ("b", 8), ("c", 0)));
-        Assert.Equal(Removed, Stall(node, seconds: 3, ("b", 7), ("c", 0)));
-        Assert.Equal(Kept, Stall(node, seconds: 3, ("b", 6), ("c", 0)));
+        Stall(node, seconds: 1, ("b", 5), ("c", 0));
+
+        Assert.Equal("names 'c'", node.WriteSyncKey().Probe("b", ("b", 0), ("c", 0)));
+    }
+
+    [Fact]
+    public void EndsExchange_WhenSubstituteFails()
+    {
+        var node = CreatePrimary();
+        Stall(node, seconds: 1, ("b", 5), ("c", 0));
+        Assert.Equal("/sync 0 of [b]", node.WriteSyncKey().Probe("b", ("b", 0)));
+
+        Assert.Equal(Kept, Stall(node.WriteSyncKey(), seconds: 1, ("b", 5), ("c", 0)));
+    }
+
+    [Fact]
+    public void DoesNotWait_AfterClosedConnectionOrNoSyncTag()
+    {
+        Assert.Equal(Removed, CreatePrimaryAfterExchange().Probe("b", ("c", 0)));
+
+        var node = CreatePrimaryAfterExchange().WithTags("b", tags => tags.WithNoSync());
+        Assert.Equal(Removed, node.Probe("b", ("b", 0), ("c", 0)));
+    }
+
+    [Fact]
+    public void DoesNotCountClosedConnection()
+    {
+        var node = CreatePrimary();
+        node.Probe("b", ("c", 0));
+
+        Assert.False(StalledStandbys.IsFastExchangeSpent(node.WriteSyncKey().View));
+    }
+
+    [Fact]
+    public void DoesNotCountStalledStandby_WhenItHasNoSyncTag()
+    {
+        var node = CreatePrimary().WithTags("b", tags => tags.WithNoSync());
+        Stall(node, seconds: 1, ("b", 5), ("c", 0));
+
+        Assert.False(StalledStandbys.IsFastExchangeSpent(node.WriteSyncKey().View));
+    }
+
+    [Fact]
+    public void DoesNotCountFirstChoiceOfNewLeader()
+    {
+        var node = CreatePrimary().WithSyncKey(2, "b", 0, "a");
+        Assert.Equal(Removed, Stall(node, seconds: 1, ("b", 5), ("c", 0)));
+
+        Assert.False(StalledStandbys.IsFastExchangeSpent(node.WriteSyncKey().View));
     }
 
     [Theory]
-    [InlineData(false, 6, Kept)]
-    [InlineData(false, 6.5, Removed)]
-    [InlineData(true, 15, Kept)]
-    public void GivesUpLastStandbyWithinLoopWait_UnlessStrict(bool isStrict, double seconds, string expected) =>
+    [InlineData(false, 29, Kept)]
+    [InlineData(false, 30, Removed)]
+    [InlineData(true, 40, Kept)]
+    public void KeepsSilentLastStandbyForTtl_UnlessStrict(bool isStrict, double seconds, string expected) =>
         Assert.Equal(expected, Stall(CreatePrimary(isStrict), seconds, ("b", 5)));
+
+    /// <summary>Returns a primary that has just replaced <c>c</c> with <c>b</c>.</summary>
+    private static SynchronousNode CreatePrimaryAfterExchange()
+    {
+        var node = SynchronousNode.Create(SyncMode.On).WithSyncKey(1, "a", 0, "c");
+        node.HasWaitingCommits = true;
+        node.Probe("c", ("b", 0), ("c", 5));
+        Assert.Equal(Removed, node.Advance(TimeSpan.FromSeconds(1)).Probe("c", ("b", 0), ("c", 5)));
+        node.WriteSyncKey().Probe("b", ("b", 0), ("c", 0));
+        Assert.Equal("/sync 0 of [b]", node.Probe("b", ("b", 0), ("c", 0)));
+        return node.WriteSyncKey();
+    }
 
     private static SynchronousNode CreatePrimary(bool isStrict = false)
     {
