@@ -285,11 +285,7 @@ internal static class NodeViewExtensions
             return remote;
         }
 
-        if (
-            !tags.ReplicateFrom.IsNone
-            && tags.ReplicateFrom != view.Self
-            && cluster.FindMember(tags.ReplicateFrom) is { ConnUrl: { } url } source
-        )
+        if (cluster.FindCascadeSource(view.Self, tags) is { ConnUrl: { } url } source)
         {
             return new Upstream(source.Name, url);
         }

@@ -162,25 +162,17 @@ internal static class WantedSlots
 
     /// <summary>
     /// Returns the name of the slot on the primary through which this node gets its WAL, directly or through cascading
-    /// replicas. Returns null if the <c>replicatefrom</c> chain has a cycle or includes a member with the
-    /// <c>nostream</c> tag.
+    /// replicas. Returns null if the <c>replicatefrom</c> chain includes a member with the <c>nostream</c> tag.
     /// </summary>
     public static string? FindSlotOnPrimary(NodeView view, ClusterState cluster)
     {
         var (name, tags) = (view.Self, view.Settings.Tags);
-        var visited = new HashSet<NodeName>();
-        while (!tags.NoStream && visited.Add(name))
+        while (!tags.NoStream && cluster.FindCascadeSource(name, tags) is { } source)
         {
-            if (tags.ReplicateFrom == cluster.LeaderName || cluster.FindMember(tags.ReplicateFrom) is not { } source)
-            {
-                return name.ToSlotName();
-            }
-
-            name = source.Name;
-            tags = source.Tags;
+            (name, tags) = (source.Name, source.Tags);
         }
 
-        return null;
+        return tags.NoStream ? null : name.ToSlotName();
     }
 
     /// <summary>
@@ -219,10 +211,13 @@ internal static class WantedSlots
     /// <summary>Returns whether the member streams, or should stream, from this node.</summary>
     private static bool IsDownstream(NodeView view, SqlReading.Answered sql, ClusterState cluster, Member member)
     {
-        var cascades = !member.Tags.ReplicateFrom.IsNone && cluster.FindMember(member.Tags.ReplicateFrom) is not null;
-        return IsDefaultUpstream(view, sql)
-            ? !cascades || member.Tags.ReplicateFrom == view.Self
-            : member.Tags.ReplicateFrom == view.Self && member.Name != cluster.LeaderName;
+        // A Patroni member follows its tag even in a cycle.
+        var source = member.RunsHaAgent
+            ? cluster.FindCascadeSource(member.Name, member.Tags)
+            : cluster.FindMember(member.Tags.ReplicateFrom);
+        return source is null
+            ? IsDefaultUpstream(view, sql)
+            : source.Name == view.Self && member.Name != cluster.LeaderName;
     }
 
     /// <summary>Returns whether this node is the upstream of all members without a <c>replicatefrom</c> tag.</summary>

@@ -68,7 +68,7 @@ internal sealed class MemberTable
     private string RenderRows()
     {
         var columns = GetColumns().ToArray();
-        var members = _format == OutputFormat.Topology ? MemberTree.Arrange(_members) : _members;
+        var members = _format == OutputFormat.Topology ? MemberTree.Arrange(_members, _cluster) : _members;
         var listing = new Listing(
             [.. columns.Select(column => column.Column)],
             [.. members.Select(member => columns.Select(column => column.Cell(member)).ToArray())]

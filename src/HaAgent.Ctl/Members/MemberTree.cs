@@ -1,4 +1,5 @@
 using HaAgent.Diagnostics.Members;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Members;
@@ -6,11 +7,8 @@ namespace HaAgent.Ctl.Members;
 /// <summary>Orders members as a replication tree for the <c>topology</c> command.</summary>
 internal static class MemberTree
 {
-    /// <summary>
-    /// Returns the members in tree order, with their names indented. Members whose <c>replicatefrom</c> tags form a
-    /// cycle are omitted, and so are the members that replicate from them.
-    /// </summary>
-    public static IEnumerable<ListedMember> Arrange(IReadOnlyList<ListedMember> members)
+    /// <summary>Returns the members in tree order, with their names indented.</summary>
+    public static IEnumerable<ListedMember> Arrange(IReadOnlyList<ListedMember> members, ClusterState cluster)
     {
         var root = members.FirstOrDefault(member => member.IsLeader);
         var replicas = members
@@ -18,9 +16,8 @@ internal static class MemberTree
             .OrderBy(member => member.Member.Site != root?.Member.Site)
             .ThenBy(member => member.Member.Site, StringComparer.Ordinal)
             .ToList();
-        var names = replicas.Select(replica => new NodeName(replica.Name)).ToHashSet();
         var childrenByParent = replicas.ToLookup(replica =>
-            names.Contains(replica.Member.Tags.ReplicateFrom) ? replica.Member.Tags.ReplicateFrom : NodeName.None
+            cluster.FindCascadeSource(replica.Member.Name, replica.Member.Tags)?.Name ?? NodeName.None
         );
         var descendants = GetDescendants(NodeName.None, level: 1, childrenByParent);
         return root is null ? descendants : descendants.Prepend(root);

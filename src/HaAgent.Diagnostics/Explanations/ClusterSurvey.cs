@@ -126,9 +126,7 @@ public sealed record ClusterSurvey(
     /// </summary>
     internal string? FindStreamingFault(NodeName standby)
     {
-        var visited = new HashSet<NodeName>();
-        var name = standby;
-        while (visited.Add(name))
+        for (var name = standby; !name.IsNone; name = FindCascadeSource(name))
         {
             var subject = name == standby ? name.Value : $"{name}, which is upstream of {standby},";
             if (GetReport(name).Answer is not { } answer)
@@ -150,19 +148,14 @@ public sealed record ClusterSurvey(
             {
                 return $"{subject} is connected, but has stopped receiving WAL";
             }
-
-            // A member follows the leader unless its replicatefrom tag names another standby.
-            var upstream = answer.Tags.ReplicateFrom;
-            if (upstream == name || !Followers.Contains(upstream))
-            {
-                return null;
-            }
-
-            name = upstream;
         }
 
-        return $"the replicatefrom tags upstream of {standby} form a cycle";
+        return null;
     }
+
+    /// <summary>Returns the replica from which a member streams, or no name if it follows the leader.</summary>
+    internal NodeName FindCascadeSource(NodeName name) =>
+        Cluster.FindCascadeSource(name, Cluster.FindMember(name)?.Tags ?? Tags.None)?.Name ?? NodeName.None;
 
     private Lsn GetPosition(NodeName name) => GetReport(name).Answer?.Position ?? Lsn.Unknown;
 }

@@ -66,9 +66,7 @@ internal static class ReconstructedView
         var view = Create(survey, survey.Cluster.LeaderName);
         var senders =
             from name in survey.Followers
-            where
-                survey.GetReport(name).Answer is { IsStreaming: true, Tags.ReplicateFrom: var upstream }
-                && (upstream.IsNone || upstream == view.Self)
+            where survey.GetReport(name).Answer is { IsStreaming: true } && survey.FindCascadeSource(name).IsNone
             select new WalSender(
                 Pid: 0,
                 User: "",

@@ -159,6 +159,24 @@ public sealed record ClusterState
     public DeposedPrimary? FindDeposed(string? systemIdentifier, Timeline timeline) =>
         Deposed.LastOrDefault(entry => entry.SystemIdentifier == systemIdentifier && entry.Timeline == timeline);
 
+    /// <summary>
+    /// Returns the replica from which a member with these tags streams, or null if the member follows the leader.
+    /// </summary>
+    public Member? FindCascadeSource(NodeName name, Tags tags) =>
+        tags.ReplicateFrom == LeaderName || IsInCascadeCycle(name, tags) ? null : FindMember(tags.ReplicateFrom);
+
+    /// <summary>Returns whether the <c>replicatefrom</c> tags lead back to a member, and not to the leader.</summary>
+    public bool IsInCascadeCycle(NodeName name, Tags tags)
+    {
+        var source = tags.ReplicateFrom;
+        for (var step = 0; step < Members.Length && source != name && source != LeaderName; step++)
+        {
+            source = FindMember(source)?.Tags.ReplicateFrom ?? NodeName.None;
+        }
+
+        return source == name;
+    }
+
     public Member? FindMember(NodeName name)
     {
         foreach (var member in Members)

@@ -29,6 +29,7 @@ public static class FindingCatalog
     public static readonly FindingKind ReplayPaused = Add("replay_paused", Failover);
     public static readonly FindingKind WalReceiverHung = Add("wal_receiver_hung", Failover);
     public static readonly FindingKind NotStreaming = Add("not_streaming", Failover);
+    public static readonly FindingKind CascadeCycle = Add("cascade_cycle", Failover);
     public static readonly FindingKind ReplicationLag = Add("replication_lag", Failover);
     public static readonly FindingKind ReplayLag = Add("replay_lag", Failover);
     public static readonly FindingKind NotCandidate = Add("not_candidate", Failover);

@@ -63,12 +63,17 @@ internal static class NodeProblem
                 ?? FindServerProblem(view, commands)
                 ?? FindPauseProblem(view),
             FindSyncProblem(view),
+            FindCascadeCycle(view),
             FindUnusedSlots(view, commands),
             FindLogicalSlotProblem(view),
             .. FindAgentProblems(view, commands),
         ];
         return [.. findings.OfType<Finding>().Select(finding => finding.From(view.Self))];
     }
+
+    /// <summary>Returns whether the data directory or the local server has a problem.</summary>
+    public static bool HasServerProblem(NodeView view) =>
+        (FindRepairProblem(view) ?? FindServerProblem(view, new(view.Scope, view.Self))) is not null;
 
     /// <summary>Returns what this member reports in its metrics and events, each cause before its symptoms.</summary>
     public static ImmutableArray<Finding> GetReported(NodeView view) =>
@@ -544,6 +549,15 @@ internal static class NodeProblem
         static Finding ReportSenders(FindingKind kind, string cause) =>
             kind.Create(GetSeverity(kind), cause, null, "Check the standbys.", command: null);
     }
+
+    private static Finding? FindCascadeCycle(NodeView view) =>
+        view.HasOtherLeader() && view.Cluster?.IsInCascadeCycle(view.Self, view.Settings.Tags) == true
+            ? CascadeCycle.Warning(
+                "the replicatefrom tags form a cycle, so this member follows the leader",
+                "Correct or remove the tag, and reload the agent.",
+                command: null
+            )
+            : null;
 
     private static Finding? FindUnusedSlots(NodeView view, AdviceCommands commands)
     {

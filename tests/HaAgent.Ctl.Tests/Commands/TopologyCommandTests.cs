@@ -39,7 +39,7 @@ public class TopologyCommandTests
     }
 
     [Fact]
-    public async Task OmitsMembersInReplicationLoop()
+    public async Task PutsMembersOfCycleBelowLeader()
     {
         var cluster = SampleClusters.ThreeMembers();
         cluster["members/n1"] = SampleClusters.ReplicaMemberJson(
@@ -52,7 +52,8 @@ public class TopologyCommandTests
         );
         var result = await new InProcessCtl(cluster).RunAsync("topology", "batman");
         Assert.Contains("| n0     |", result.Out, Ordinal);
-        Assert.DoesNotContain("+ n", result.Out, Ordinal);
+        Assert.Contains("| + n1   |", result.Out, Ordinal);
+        Assert.Contains("| + n2   |", result.Out, Ordinal);
     }
 
     [Fact]

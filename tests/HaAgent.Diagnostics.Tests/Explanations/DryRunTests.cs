@@ -159,7 +159,7 @@ public class DryRunTests
         AssertFails(hung, Switchover("c"), "b, which is upstream of c, has a hung WAL receiver");
         AssertFails(disconnected, Switchover("c"), "b, which is upstream of c, is not streaming");
         AssertFails(cascade.Down("b"), Switchover("c"), "b, which is upstream of c, reports no replication state");
-        AssertFails(cycle, Switchover("c"), "form a cycle");
+        Assert.True(Evaluate(cycle, Switchover("c")).WouldSucceed); // Both follow the leader.
     }
 
     [Fact]

@@ -77,8 +77,7 @@ internal static class SyncCandidates
     /// <summary>Returns whether the tags let a member be a synchronous standby of this primary, in any site.</summary>
     public static bool IsDirectCandidate(ClusterState cluster, Member member, NodeName primary)
     {
-        var upstream = member.Tags.ReplicateFrom;
-        var cascades = upstream != primary && upstream != member.Name && cluster.FindMember(upstream) is not null;
+        var cascades = cluster.FindCascadeSource(member.Name, member.Tags) is { } source && source.Name != primary;
         return member.Name != primary && member is { IsRunning: true, Tags.AllowsSync: true } && !cascades;
     }
 
@@ -124,7 +123,7 @@ internal static class SyncCandidates
             }
 
             var confirmed = GetConfirmedLsn(sender, sql);
-            if (!confirmed.IsKnown || WillCascade(streaming, cluster, member, self))
+            if (!confirmed.IsKnown || WillCascade(streaming, cluster, member))
             {
                 continue;
             }
@@ -137,26 +136,9 @@ internal static class SyncCandidates
     /// Returns whether the member is about to switch to cascading replication: its <c>replicatefrom</c> chain leads to
     /// a standby that streams from this server.
     /// </summary>
-    private static bool WillCascade(List<WalSender> streaming, ClusterState cluster, Member member, NodeName self)
-    {
-        var seen = new HashSet<NodeName> { member.Name };
-        for (var source = member.Tags.ReplicateFrom; !source.IsNone && source != self && seen.Add(source); )
-        {
-            if (cluster.FindMember(source) is not { IsRunning: true } found)
-            {
-                return false;
-            }
-
-            if (FindSender(streaming, source) is not null)
-            {
-                return true;
-            }
-
-            source = found.Tags.ReplicateFrom;
-        }
-
-        return false;
-    }
+    private static bool WillCascade(List<WalSender> streaming, ClusterState cluster, Member member) =>
+        cluster.FindCascadeSource(member.Name, member.Tags) is { IsRunning: true } source
+        && (FindSender(streaming, source.Name) is not null || WillCascade(streaming, cluster, source));
 
     private static IEnumerable<SyncCandidate> ExcludeLaggingStandbys(
         IEnumerable<SyncCandidate> candidates,

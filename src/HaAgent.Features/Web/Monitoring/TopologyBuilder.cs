@@ -51,7 +51,7 @@ internal sealed class TopologyBuilder(ClusterSurvey survey)
 
         // The sender has not responded, or PostgreSQL has altered the application name.
         return report.ReplicationState == "streaming"
-            ? survey.Cluster.FindMember(member.Tags.ReplicateFrom)?.Name ?? survey.Cluster.Leader?.Name
+            ? survey.Cluster.FindCascadeSource(member.Name, member.Tags)?.Name ?? survey.Cluster.Leader?.Name
             : null;
     }
 }
