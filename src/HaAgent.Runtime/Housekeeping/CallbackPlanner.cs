@@ -36,16 +36,16 @@ internal static class CallbackPlanner
             return (reported, null);
         }
 
-        // If the lease guard stopped the primary before this agent started, the previous agent had hung or crashed and
-        // could not report the stop. Assume that the callback scripts still consider this host the primary, because
-        // they may have left a virtual IP address here.
-        reported ??= view.Guard.FiredBeforeStartup ? CallbackState.FromPreviousAgent : null;
+        // The previous agent may have hung or crashed, and left a virtual IP address here. If its server was the
+        // primary, assume that the callback scripts still regard it as such.
+        var wasPrimary = view.Guard.FiredBeforeStartup || view.Sql() is { InRecovery: false };
+        reported ??= wasPrimary ? CallbackState.FromPreviousAgent : null;
+        var pid = view.Postgres.Process.GetPostmasterId();
         if (view.Sql() is { } sql)
         {
-            var pid = view.Postgres.Process.GetPostmasterId();
             if (sql.InRecovery)
             {
-                return PlanForRunningServer(
+                return PlanForRole(
                     reported,
                     IsStandbyLeader(view, reported) ? PostgresRole.StandbyLeader : PostgresRole.Replica,
                     pid
@@ -54,16 +54,22 @@ internal static class CallbackPlanner
 
             // Callbacks move virtual IP addresses to the primary. A primary without write authority is about to be
             // fenced, so do not report it.
-            return view.HasValidAuthority()
-                ? PlanForRunningServer(reported, PostgresRole.Primary, pid)
-                : (reported, null);
+            return view.HasValidAuthority() ? PlanForRole(reported, PostgresRole.Primary, pid) : (reported, null);
         }
 
         // Report a killed server as stopped even if it cannot exit, so that the scripts remove its virtual IP address.
         var isBlockedAfterKill = view.IsKilled() && !view.State.Server.IsBeingFenced && !view.HasLease();
-        return reported is null or { Pid: 0 } || (view.IsRunning() && !isBlockedAfterKill)
-            ? (reported, null)
-            : PlanForStoppedServer(view, reported);
+        var isStopped = !view.IsRunning() || isBlockedAfterKill;
+        if (isStopped && reported is { Pid: not 0 } && PlanForStoppedServer(view, reported) is { } stop)
+        {
+            return (reported with { Role = stop.Role, Pid = 0 }, stop);
+        }
+
+        // As with Patroni, a former primary becomes a replica even if its server does not come up as one.
+        var isDemoted = reported?.Role is PostgresRole.Primary or PostgresRole.Demoted && !view.HasValidAuthority();
+        return isDemoted && !view.IsPaused() && NodeProblem.HasServerProblem(view)
+            ? PlanForRole(reported, PostgresRole.Replica, isStopped ? 0 : pid)
+            : (reported, null);
     }
 
     /// <summary>
@@ -108,7 +114,7 @@ internal static class CallbackPlanner
         return view.IsLeaderless() && !hasReleasedLock;
     }
 
-    private static (CallbackState? Reported, Callback? Callback) PlanForRunningServer(
+    private static (CallbackState? Reported, Callback? Callback) PlanForRole(
         CallbackState? reported,
         PostgresRole role,
         int pid
@@ -128,30 +134,24 @@ internal static class CallbackPlanner
         return (new CallbackState(role, pid), new Callback(kind, role));
     }
 
-    private static (CallbackState? Reported, Callback? Callback) PlanForStoppedServer(
-        NodeView view,
-        CallbackState reported
-    )
+    private static Callback? PlanForStoppedServer(NodeView view, CallbackState reported)
     {
         if (reported.IsRestarting)
         {
-            return (reported, null);
+            return null;
         }
 
         if (view.State.Server.IsStopExpected || view.Guard.HasFired)
         {
-            return (reported with { Pid = 0 }, new Callback(CallbackKind.OnStop, reported.Role));
+            return new Callback(CallbackKind.OnStop, reported.Role);
         }
 
         // A crashed leader may restart in a moment. Do not report a demotion until this node has lost the leader lock.
         var wasLeader = reported.Role is PostgresRole.Primary or PostgresRole.StandbyLeader;
         var hasLostLock = wasLeader && !view.HasLease();
         return hasLostLock && view.IsStoppedAndIdle() && !view.IsPaused()
-            ? (
-                new CallbackState(PostgresRole.Demoted, 0),
-                new Callback(CallbackKind.OnRoleChange, PostgresRole.Demoted)
-            )
-            : (reported, null);
+            ? new Callback(CallbackKind.OnRoleChange, PostgresRole.Demoted)
+            : null;
     }
 
     private static bool IsRestartInProgress(NodeView view, CallbackState reported) =>

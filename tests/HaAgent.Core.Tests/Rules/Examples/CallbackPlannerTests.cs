@@ -2,6 +2,7 @@ using HaAgent.Core.Node;
 using HaAgent.Core.Rules.Requests;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Server;
+using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Housekeeping;
 using HaAgent.Shared.Nodes;
@@ -139,6 +140,35 @@ public class CallbackPlannerTests
     }
 
     [Fact]
+    public void ReportsReplica_WhenFormerPrimaryCannotStart()
+    {
+        static Given Broken() => Given.Stopped().WithDirectory(new DataDirectory.Foreign("pg_control is missing"));
+        var (stopped, demoted) = (Primary with { Pid = 0 }, new CallbackState(PostgresRole.Demoted, 0));
+
+        Assert.Equal("on_role_change demoted", GetCallback(Broken(), Primary));
+        Assert.Equal("on_role_change replica", GetCallback(Broken(), demoted));
+        Assert.Equal("on_role_change replica", GetCallback(Broken(), stopped));
+        Assert.Equal("on_role_change replica", GetCallback(Broken().WithoutLeader(), demoted));
+        Assert.Null(GetCallback(Broken(), Replica with { Pid = 0 }));
+        Assert.Null(GetCallback(Broken().WithLeader("b").WithLease(TimeSpan.Zero), stopped));
+        Assert.Null(GetCallback(Broken().Paused(), stopped));
+
+        // In a switchover, the scripts learn of the new role when the server runs in it.
+        Assert.Null(GetCallback(Given.Stopped(), stopped));
+    }
+
+    [Fact]
+    public void ReportsStopAndNewRole_WhenAgentFindsPrimaryWithoutLock()
+    {
+        var found = Given.Primary().WithLeader("b").WithAuthority(new WriteAuthority.None());
+        var stopped = Given.Stopped().WithState(s => s.With(new() { IsStopExpected = true }));
+        var (reported, _) = CallbackPlanner.Plan(found);
+
+        Assert.Equal("on_stop primary", GetCallback(stopped, reported));
+        Assert.Equal("on_role_change replica", GetCallback(Given.Replica(), reported));
+    }
+
+    [Fact]
     public void RunsOnRestartInsteadOfOnStopAndOnStart()
     {
         static NodeState WithRestart(NodeState state) =>
@@ -229,8 +259,9 @@ public class CallbackPlannerTests
                     State = view.State.With(new() { Callbacks = reported }),
                 }
             );
+            var isReplicaAfterStop = reported?.Pid == 0 && again != callback && $"{again}" == "on_role_change replica";
             Assert.True(
-                again is null && (after?.Role, after?.Pid) == (reported?.Role, reported?.Pid),
+                isReplicaAfterStop || (again is null && (after?.Role, after?.Pid) == (reported?.Role, reported?.Pid)),
                 $"seed {seed}: {callback}, then {again}"
             );
             Assert.False(
