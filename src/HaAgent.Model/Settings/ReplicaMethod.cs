@@ -121,7 +121,7 @@ public static class ReplicaSchema
 
     /// <summary>The methods that a member without data tries, in this order.</summary>
     public static readonly Setting<IReadOnlyList<string>> Methods = Section
-        .Add("create_replica_methods", TextList, "basebackup")
+        .Add("create_replica_methods", TextList, "basebackup", FalsyIsUnset)
         .WithOlderKeys("create_replica_method");
 
     /// <summary>

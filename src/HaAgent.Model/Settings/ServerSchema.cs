@@ -29,6 +29,9 @@ public static partial class ServerSchema
         .Optional("parameters.<name>", ScalarOrList, ServerParameter | Hidden)
         .WithKeyType(ParameterKey);
 
+    /// <summary>The recovery parameters of a standby.</summary>
+    public static readonly Setting RecoveryConf = Files.Optional("recovery_conf", Mapping, FalsyIsUnset);
+
     /// <summary>
     /// A recovery parameter of a replica, such as <c>restore_command</c>. The section is ignored if <c>parameters</c>
     /// has any such parameter.

@@ -180,6 +180,13 @@ public sealed class ConfigurationValidatorTests : IDisposable
 
     [Theory]
     [InlineData("postgresql: {pg_hba: \"local all all peer\\nhost all all all scram-sha-256\\n\"}")]
+    [InlineData("bootstrap: {pg_hba: []}")]
+    [InlineData("bootstrap: {pg_hba: {}}")]
+    [InlineData(
+        "bootstrap: {dcs: {postgresql: {pg_ident_primary: [], recovery_conf: [], create_replica_methods: {}}}}"
+    )]
+    [InlineData("ctl: {authentication: {}}")]
+    [InlineData("postgresql: {pg_hba_replica: [], pg_hosts: []}")]
     [InlineData("bootstrap: {pg_hba: 'host all all all scram-sha-256'}")]
     [InlineData(
         "bootstrap: {dcs: {ttl: '30', loop_wait: '10', maximum_lag_on_failover: '1048576', postgresql: {parameters: {max_connections: '100'}}}}"

@@ -17,6 +17,17 @@ namespace HaAgent.Setup.Validation;
 /// </remarks>
 internal static class ConfigurationValidator
 {
+    /// <summary>Parts of the paths that Patroni's validation ignores. Only the checks of a start apply there.</summary>
+    private static readonly string[] UncheckedByPatroni =
+    [
+        "haagent",
+        "bootstrap.pg_hba",
+        "ctl.authentication",
+        ".pg_hba_",
+        ".pg_ident_",
+        ".pg_hosts",
+    ];
+
     /// <summary>
     /// Checks each setting. This resolves host names, probes the listen ports and connects to the DCS hosts.
     /// </summary>
@@ -80,7 +91,7 @@ internal static class ConfigurationValidator
     /// <summary>Reports what Patroni's validation would report about one setting.</summary>
     private static void Lint(ValidationContext validation, SettingEntry entry)
     {
-        var isUnknownToPatroni = entry.Path.Split('.').Contains("haagent");
+        var isUnknownToPatroni = UncheckedByPatroni.Any(part => entry.Path.Contains(part, StringComparison.Ordinal));
         if (isUnknownToPatroni || ValueParsers.GetText(entry.Value) == "")
         {
             return;
