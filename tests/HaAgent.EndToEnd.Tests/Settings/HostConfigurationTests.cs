@@ -54,14 +54,38 @@ public class HostConfigurationTests : ClusterTestBase
     {
         var node = await StartAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
         var postmaster = node.FindPostmasterPid();
-        File.SetUnixFileMode(node.DataDirectory, File.GetUnixFileMode(node.DataDirectory) | UnixFileMode.OtherExecute);
+        Configure(node, new() { ["bin_name"] = new JsonObject { ["initdb"] = "missing" } });
 
         await node.KillAgentAsync();
         node.Start();
 
         await Cluster.WaitForLeaderAsync(node, LongTimeout);
         Assert.Equal(postmaster, node.FindPostmasterPid());
-        Assert.NotEqual(0, CountLogLines(node, "which PostgreSQL refuses"));
+        Assert.NotEqual(0, CountLogLines(node, "does not contain 'missing'"));
+    }
+
+    [Fact]
+    public async Task RemovesOnlyRejectedModeBits_AtEveryStart()
+    {
+        var node = await StartAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
+        await node.StopAsync(LongTimeout);
+        var volume = node.DataDirectory;
+        Configure(node, new() { ["data_dir"] = Directory.CreateSymbolicLink(volume + "-link", volume).FullName });
+        var file = Path.Combine(volume, "PG_VERSION");
+        File.SetUnixFileMode(file, ParseMode("660"));
+        File.SetUnixFileMode(volume, ParseMode("2775"));
+
+        node.Start();
+        await Cluster.WaitForLeaderAsync(node, LongTimeout);
+        Assert.Equal(ParseMode("2750"), File.GetUnixFileMode(volume));
+
+        File.SetUnixFileMode(volume, ParseMode("720"));
+        node.KillPostgres();
+        await Eventually.HoldsAsync("the server has restarted", LongTimeout, node.IsWritableAsync);
+        Assert.Equal(ParseMode("700"), File.GetUnixFileMode(volume));
+        Assert.Equal(ParseMode("660"), File.GetUnixFileMode(file));
+
+        static UnixFileMode ParseMode(string octal) => (UnixFileMode)Convert.ToInt32(octal, 8);
     }
 
     private static void Configure(TestNode node, JsonObject section) =>

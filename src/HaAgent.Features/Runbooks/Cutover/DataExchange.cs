@@ -438,7 +438,7 @@ internal sealed class DataExchange(ServerStorage context, long generation)
 
         var operatorFiles = ListEntries(New).Except(ListServerEntries(New).Append(Path.Join(New, Global)));
         Files.Move(operatorFiles.Where(path => !Path.Exists(Path.Join(Live, Path.GetFileName(path)))), Live);
-        new DataDirectoryManager(context).RestrictPermissions();
+        context.RestrictPermissions();
         if (Path.Join(Live, RestoredServer.SavedAutoConf) is var saved && File.Exists(saved))
         {
             Files.Rename(saved, autoConf);

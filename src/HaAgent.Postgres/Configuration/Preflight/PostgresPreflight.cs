@@ -73,7 +73,7 @@ public static class PostgresPreflight
 
     private static string? CheckDataDirectory(string path)
     {
-        if (UnixFileSystem.Stat(path) is not var (owner, mode))
+        if (UnixFileSystem.Stat(path) is not var (owner, _))
         {
             var parent = UnixFileSystem.FindNearestExistingDirectory(Path.GetDirectoryName(path)!);
             return UnixFileSystem.IsDirectoryWritable(parent)
@@ -90,13 +90,6 @@ public static class PostgresPreflight
         {
             return $"belongs to user id {owner}, but the agent runs as user id {UnixFileSystem.CurrentUserId}. "
                 + "Change the owner, or run the agent as that user.";
-        }
-
-        const UnixFileMode ForbiddenModeBits =
-            UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
-        if ((mode & ForbiddenModeBits) != 0 && File.Exists(Path.Combine(path, "PG_VERSION")))
-        {
-            return $"has mode {Convert.ToString((int)mode, 8)}, which PostgreSQL refuses. Make it 0700 or 0750.";
         }
 
         return UnixFileSystem.IsDirectoryWritable(path)

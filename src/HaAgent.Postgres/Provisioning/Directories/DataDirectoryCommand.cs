@@ -147,7 +147,6 @@ internal sealed class DataDirectoryCommand(ServerClient context, DataDirectoryMa
             return $"{setting}: the command exited with code 0, but the control file is invalid: {e.Message}";
         }
 
-        directoryManager.RestrictPermissions();
         return null;
     }
 }

@@ -55,7 +55,7 @@ internal sealed class DataDirectoryManager(ServerStorage context)
             // A directory with only hidden files counts as empty, but initdb and pg_basebackup reject it. Remove
             // everything except lost+found.
             ClearContents(directory);
-            RestrictPermissions();
+            context.RestrictPermissions();
         }
 
         return null;
@@ -125,21 +125,6 @@ internal sealed class DataDirectoryManager(ServerStorage context)
         }
 
         return _reader.Read() is DataDirectory.Empty ? null : $"{context.DataDirectory} is not empty";
-    }
-
-    /// <summary>
-    /// Sets the data directory's mode to 0700 if PostgreSQL would reject the current mode. initdb corrects the mode of
-    /// an existing directory, but pg_basebackup does not.
-    /// </summary>
-    public void RestrictPermissions()
-    {
-        var directory = context.DataDirectory;
-        const UnixFileMode Owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-        const UnixFileMode Allowed = Owner | UnixFileMode.GroupRead | UnixFileMode.GroupExecute;
-        if ((File.GetUnixFileMode(directory) & ~Allowed) != UnixFileMode.None)
-        {
-            File.SetUnixFileMode(directory, Owner);
-        }
     }
 
     /// <summary>

@@ -57,8 +57,8 @@ internal sealed class ServerContext : ServerStorage, IDisposable
         ReplaceConfiguration(options, dynamicConfig);
 
     /// <summary>
-    /// Ensures that a stale <c>postmaster.pid</c> does not block the next <c>postgres</c> process, and returns the
-    /// variables that this process needs in addition to the <see cref="CleanEnvironment"/>.
+    /// Ensures that neither the mode of the data directory nor a stale <c>postmaster.pid</c> blocks the next
+    /// <c>postgres</c> process. Returns the variables that it needs in addition to the <see cref="CleanEnvironment"/>.
     /// </summary>
     /// <remarks>
     /// By the time PostgreSQL checks it, the PID in a stale lock file may belong to an unrelated process, a thread or a
@@ -67,6 +67,8 @@ internal sealed class ServerContext : ServerStorage, IDisposable
     /// </remarks>
     public Dictionary<string, string> PrepareServerEnvironment()
     {
+        RestrictPermissions();
+
         // The WAL receiver would prefer these variables to the host and the password file in primary_conninfo.
         var variables = new Dictionary<string, string> { ["PGHOSTADDR"] = "" };
         if (

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Server;
+using HaAgent.Platform.FileSystem;
 using HaAgent.Platform.Linux;
 using HaAgent.Platform.Processes;
 using HaAgent.Postgres.Configuration.Files;
@@ -44,6 +45,18 @@ internal abstract class ServerStorage : ServerClient
     public ConfigLayoutValidator Layout { get; }
 
     public StartFallback Fallback { get; }
+
+    /// <summary>Removes the mode bits that PostgreSQL rejects from the data directory, not from its files.</summary>
+    /// <remarks>Kubernetes sets them whenever it mounts a volume with <c>fsGroup</c>.</remarks>
+    public void RestrictPermissions()
+    {
+        const UnixFileMode Rejected =
+            UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
+        if (UnixFileSystem.Stat(DataDirectory) is var (_, mode) && (mode & Rejected) != 0)
+        {
+            File.SetUnixFileMode(DataDirectory, mode & ~Rejected);
+        }
+    }
 
     /// <summary>Searches for a server now, and returns whether there is none. Call it before changing data.</summary>
     /// <remarks>The cached state shows a server that was started by hand only after the next poll.</remarks>

@@ -40,11 +40,6 @@ public class PostgresPreflightTests
 
         var dataDirectory = TestServer.CreateTempDirectory();
         await File.WriteAllTextAsync(Path.Combine(dataDirectory, "PG_VERSION"), "9.6\n", TestServer.Cancellation);
-        File.SetUnixFileMode(dataDirectory, (UnixFileMode)0b111_101_101);
-        Assert.Contains(await CheckAsync(section => section["data_dir"] = dataDirectory), problem =>
-            problem.Contains("has mode 755", StringComparison.Ordinal)
-        );
-        File.SetUnixFileMode(dataDirectory, (UnixFileMode)0b111_000_000);
         Assert.Contains(await CheckAsync(section => section["data_dir"] = dataDirectory), problem =>
             problem.Contains("contains a cluster of PostgreSQL 9", StringComparison.Ordinal)
         );
