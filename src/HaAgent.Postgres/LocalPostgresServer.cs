@@ -197,9 +197,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IConfigValidator, IRe
     /// Stores a new local or dynamic configuration, which takes effect at the next server start or
     /// <see cref="ApplyAsync"/>.
     /// </summary>
-    /// <param name="options">
-    /// The reloaded options. Names, addresses and paths keep their values from the agent's startup.
-    /// </param>
+    /// <param name="options">The reloaded options. Names and paths keep their values from the agent's startup.</param>
     public void Configure(PostgresOptions options, JsonObject dynamicConfig) =>
         _context.Configure(options, dynamicConfig);
 

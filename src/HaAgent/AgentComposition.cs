@@ -371,21 +371,12 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _shutdown.Dispose();
     }
 
-    private NodeIdentity CreateIdentity()
-    {
-        var server = _postgres.Configuration;
-        return new NodeIdentity(
-            _options.Local.Name,
-            _options.Local.Scope,
-            server.ConnUrl,
-            _options.Rest.ApiUrl,
-            server.ProxyUrl
-        )
+    private NodeIdentity CreateIdentity() =>
+        new(_options.Local.Name, _options.Local.Scope, _postgres.Configuration.ConnUrl, _options.Rest.ApiUrl)
         {
             WalKey = WalCipher.ForThisProcess.PublicKey,
             Site = MemberSchema.Site.Read(_options.Local.Root),
         };
-    }
 
     private TimeSpan GetLeaseGuarantee() => _publishedStatus.Latest?.LeaseTiming.Ttl ?? _settings.Current.Ttl;
 

@@ -60,6 +60,12 @@ public sealed record PostgresReading(DataDirectory Directory, ServerProcess Proc
     /// <summary>Whether pg_rewind was found when <see cref="Drift"/> was last determined.</summary>
     public bool HasRewindTool { get; init; }
 
+    /// <summary>The server's URL, which a reload can change. If null, that of the node's identity applies.</summary>
+    public string? ConnUrl { get; init; }
+
+    /// <summary>The URL of the server's pooler, or null if it has none.</summary>
+    public string? ProxyUrl { get; init; }
+
     /// <summary>Whether a server runs or may run. A failed reading never shows that the server has stopped.</summary>
     public bool IsRunning => Process.IsRunning;
 

@@ -87,7 +87,8 @@ internal sealed class FailsafeEffects(
     private async Task RequestPromisesAsync(NodeView view, Decision.RequestFailsafe decision)
     {
         var body = FailsafeRecord.WriteRequest(
-            node.Identity,
+            view.Self,
+            view.Postgres.ConnUrl ?? node.Identity.ConnUrl,
             view.Settings.ApiUrl ?? node.Identity.ApiUrl,
             view.Sql() is { } sql ? SlotPositions.GetPublished(view, sql) : []
         );

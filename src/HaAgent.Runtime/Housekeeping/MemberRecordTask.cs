@@ -56,9 +56,9 @@ internal static partial class MemberRecordTask
         var state = PublishedState.GetState(view);
         var fields = new MemberRecordFields
         {
-            ConnUrl = identity.ConnUrl,
+            ConnUrl = view.Postgres.ConnUrl ?? identity.ConnUrl,
             ApiUrl = view.Settings.ApiUrl ?? identity.ApiUrl,
-            ProxyUrl = identity.ProxyUrl,
+            ProxyUrl = view.Postgres.ProxyUrl,
             Site = identity.Site,
             WalKey = identity.WalKey,
             AgentCheckPort = view.Settings.HaProxy.AgentCheckPort,

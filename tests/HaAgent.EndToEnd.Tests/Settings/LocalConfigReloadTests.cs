@@ -48,6 +48,90 @@ public class LocalConfigReloadTests : ClusterTestBase
         await AssertNoRowsLostAsync(writer, node);
     }
 
+    [Fact]
+    public async Task MovesServerToNewAddress_AtItsRestart()
+    {
+        var leader = await StartAsync(new ClusterOptions { Nodes = 2, UseWitness = false });
+        await Cluster.WaitForReplicasAsync(1, LongTimeout);
+        var replica = Cluster.Nodes.Single(node => node != leader);
+        foreach (var node in (TestNode[])[replica, leader])
+        {
+            var (before, oldUrl) = (node.Configuration, await GetPublishedAsync(node, "conn_url"));
+            var moved = before with { PostgresPort = Ports.Lease() };
+            Reload(node, moved.WithSetting("postgresql.listen", $"127.0.0.1,127.0.0.2:{moved.PostgresPort}"));
+            await Eventually.HoldsAsync("the new address needs a restart", ShortTimeout, async () =>
+                (await node.Rest.GetStatusAsync())?["pending_restart_reason"] is JsonObject { Count: 2 } reason
+                && reason.ContainsKey("port")
+            );
+            Assert.Equal(oldUrl, await GetPublishedAsync(node, "conn_url"));
+
+            Assert.Equal(200, (await node.Rest.PostAsync("/restart", new())).StatusCode);
+            Assert.Equal($"{moved.PostgresPort}", await node.QueryAsync("SHOW port"));
+            await WaitForPublishedAsync(node, "conn_url", $"127.0.0.1:{moved.PostgresPort}");
+        }
+
+        await Eventually.HoldsAsync("the replica streams from the new port", LongTimeout, async () =>
+            await leader.QueryAsync("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") == "1"
+        );
+
+        // The published addresses alone need no restart.
+        var address = $"127.0.0.2:{replica.Configuration.PostgresPort}";
+        Reload(
+            replica,
+            replica
+                .Configuration.WithSetting("postgresql.connect_address", address)
+                .WithSetting("postgresql.proxy_address", "127.0.0.2:6432")
+        );
+        await WaitForPublishedAsync(replica, "conn_url", address);
+        await WaitForPublishedAsync(replica, "proxy_url", "127.0.0.2:6432");
+    }
+
+    [Fact]
+    public async Task ReachesServerAtOldHost_UntilItsRestart()
+    {
+        var node = await StartAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
+        var (postmaster, oldUrl) = (node.FindPostmasterPid(), await GetPublishedAsync(node, "conn_url"));
+        var address = $"127.0.0.2:{node.Configuration.PostgresPort}";
+        Reload(
+            node,
+            node.Configuration.WithSetting("postgresql.listen", address)
+                .WithSetting("postgresql.connect_address", address)
+        );
+        await Eventually.HoldsAsync("the new host needs a restart", ShortTimeout, async () =>
+            (await node.Rest.GetStatusAsync())?["pending_restart_reason"]?["listen_addresses"] is not null
+        );
+        Assert.Equal(oldUrl, await GetPublishedAsync(node, "conn_url"));
+
+        await node.KillAgentAsync();
+        node.Start();
+        await Eventually.HoldsAsync("a new agent reaches the server too", LongTimeout, async () =>
+            (await node.Rest.GetStatusAsync())?["pending_restart_reason"]?["listen_addresses"] is not null
+        );
+        Assert.Equal(postmaster, node.FindPostmasterPid());
+
+        Assert.Equal(200, (await node.Rest.PostAsync("/restart", new())).StatusCode);
+        await Eventually.HoldsAsync("the agent reaches the new host", ShortTimeout, async () =>
+            await node.Rest.GetStatusAsync() is { } status
+            && (string?)status["state"] == "running"
+            && status["pending_restart"] is null
+        );
+        await WaitForPublishedAsync(node, "conn_url", address);
+    }
+
+    private async Task<string?> GetPublishedAsync(TestNode node, string field) =>
+        (string?)JsonNode.Parse((await Cluster.ReadDcsKeyAsync($"members/{node.Name}"))?.Value ?? "{}")![field];
+
+    private Task WaitForPublishedAsync(TestNode node, string field, string address) =>
+        Eventually.HoldsAsync($"{field} of {node.Name} is {address}", ShortTimeout, async () =>
+            await GetPublishedAsync(node, field) == $"postgres://{address}/postgres"
+        );
+
+    private static void Reload(TestNode node, AgentConfiguration configuration)
+    {
+        node.WriteConfiguration(configuration);
+        Assert.True(node.Agent.Send(Signal.Hangup));
+    }
+
     private static void ReloadWithParameters(TestNode node, JsonObject parameters)
     {
         node.WriteConfiguration(

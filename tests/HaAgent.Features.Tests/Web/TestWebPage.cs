@@ -27,13 +27,7 @@ internal sealed class TestWebPage : ISettingsSource, IAsyncDisposable
         Rest = rest;
         _ctl = new CtlOptions { Authentication = options.Authentication };
         var apiUrl = $"http://127.0.0.1:{rest.Port}/patroni";
-        var identity = new NodeIdentity(
-            NodeStatusBuilder.Self,
-            "demo",
-            "postgres://n1/postgres",
-            apiUrl,
-            ProxyUrl: null
-        );
+        var identity = new NodeIdentity(NodeStatusBuilder.Self, "demo", "postgres://n1/postgres", apiUrl);
         rest.Dcs.Cluster = rest.Dcs.Cluster with { Members = [new() { Name = identity.Name, ApiUrl = apiUrl }] };
         var sources = new MonitorSources(identity, rest.Dcs, rest.PublishedStatus, this, TimeProvider.System);
         _service = new WebService(sources, Task.FromResult(rest.Api), Log);

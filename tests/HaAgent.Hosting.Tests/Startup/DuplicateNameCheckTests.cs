@@ -100,8 +100,7 @@ public sealed class DuplicateNameCheckTests : IDisposable
             NodeStatusBuilder.Self,
             "demo",
             "",
-            $"{scheme}://127.0.0.1:{publishedPort}/patroni",
-            null
+            $"{scheme}://127.0.0.1:{publishedPort}/patroni"
         );
         var node = new LocalNode(identity, new("127.0.0.1", publishedPort), new("127.0.0.1", 2))
         {

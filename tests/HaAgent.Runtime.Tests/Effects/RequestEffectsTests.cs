@@ -22,7 +22,7 @@ public class RequestEffectsTests
         var dcs = injector.Wrap<IDcs>(new VirtualDcs(VirtualNode.Self, time));
         var (wake, queue) = (new WakeUp(), new RequestQueue(time));
         var background = new BackgroundTasks(wake, new(time, NullLogger.Instance));
-        var node = new NodeContext(new(VirtualNode.Self, "demo", "", "", null), wake);
+        var node = new NodeContext(new(VirtualNode.Self, "demo", "", ""), wake);
         var effects = new RequestEffects(
             dcs,
             settings: null!,

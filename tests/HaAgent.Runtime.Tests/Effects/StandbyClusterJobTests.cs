@@ -28,7 +28,7 @@ public class StandbyClusterJobTests
         var server = new FakeRunningPrimary(time); // throws if it is promoted or initialized
         var settings = new FixedSettings(HaSettings.Default with { Standby = new("10.9.9.9:5432", null) });
         var wake = new WakeUp();
-        var node = new NodeContext(new(VirtualNode.Self, "demo", "", "", ProxyUrl: null), wake);
+        var node = new NodeContext(new(VirtualNode.Self, "demo", "", ""), wake);
         var background = new BackgroundTasks(wake, new FaultBarrier(time, NullLogger.Instance));
         var loop = new LoopServices(node, background, time, NullLogger.Instance);
         using var runner = new JobRunner(

@@ -25,7 +25,7 @@ public class NodeProblemTests
     {
         Assert.Contains(
             "\"problem\":\"replica creation failed after 2 attempts [repair_failing]",
-            MemberRecordTask.BuildJson(AfterFailures(2), new(new("b"), "demo", "postgres://b", "http://b", null)),
+            MemberRecordTask.BuildJson(AfterFailures(2), new(new("b"), "demo", "postgres://b", "http://b")),
             StringComparison.Ordinal
         );
         var stopped = Given

@@ -9,7 +9,7 @@ namespace HaAgent.Runtime.Tests.Housekeeping;
 /// <summary>Tests when a new primary of a synchronous cluster without standbys requests its checkpoint.</summary>
 public class PromotionCheckpointTests
 {
-    private static readonly NodeIdentity Identity = new(new("a"), "demo", "postgres://a/postgres", "http://a", null);
+    private static readonly NodeIdentity Identity = new(new("a"), "demo", "postgres://a/postgres", "http://a");
 
     [Theory]
     [InlineData("b", 0.5, false)]

@@ -88,7 +88,7 @@ public class RunningServerConfigurationTests
     {
         using var time = new VirtualClock();
         var wake = new WakeUp();
-        var identity = new NodeIdentity(new("b"), "demo", "postgres://b:5432/postgres", "http://b:8008/patroni", null);
+        var identity = new NodeIdentity(new("b"), "demo", "postgres://b:5432/postgres", "http://b:8008/patroni");
         var node = new NodeContext(identity, wake);
         var runner = new HousekeepingRunner(
             new RefusingDcs(isUnavailable: false),

@@ -19,8 +19,7 @@ public class SessionRenewalTests
         new("b"),
         "demo",
         "postgres://b:5432/postgres",
-        "http://b:8008/patroni",
-        null
+        "http://b:8008/patroni"
     );
     private static readonly TimeSpan LoopWait = ((NodeView)Given.Replica()).Settings.LoopWait;
 

@@ -7,7 +7,7 @@ namespace HaAgent.Runtime.Tests.Housekeeping;
 /// <summary>Tests when a replica reconnects without waiting for <c>wal_retrieve_retry_interval</c>.</summary>
 public class WakeRecoveryTests
 {
-    private static readonly NodeIdentity Identity = new(new("b"), "demo", "postgres://b/postgres", "http://b", null);
+    private static readonly NodeIdentity Identity = new(new("b"), "demo", "postgres://b/postgres", "http://b");
 
     [Theory]
     [InlineData(100, 200, true)]

@@ -65,7 +65,7 @@ public class RestartedAgentTests
         using var loop = new HaLoop(
             new HaLoopDependencies
             {
-                Identity = new(new("a"), "demo", "postgres://a:5432/postgres", "http://a:8008/patroni", null),
+                Identity = new(new("a"), "demo", "postgres://a:5432/postgres", "http://a:8008/patroni"),
                 Dcs = new RefusingDcs(isDcsUnavailable),
                 Postgres = server,
                 Peers = new UnreachablePeers(),

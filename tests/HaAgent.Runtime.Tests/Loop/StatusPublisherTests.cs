@@ -18,7 +18,7 @@ public class StatusPublisherTests
     public StatusPublisherTests() =>
         _publisher = new(
             _statusCache,
-            new(new("b"), "demo", "postgres://b:5432/postgres", "http://b:8008/patroni", null),
+            new(new("b"), "demo", "postgres://b:5432/postgres", "http://b:8008/patroni"),
             new(NullLogger.Instance),
             new(events: null),
             new(TimeProvider.System, NullLogger.Instance),

@@ -17,7 +17,7 @@ public class SyncReplicationManagerTests
     {
         using var fixture = new VirtualNode("{}");
         var wake = new WakeUp();
-        var node = new NodeContext(new(VirtualNode.Self, "demo", "", "", null), wake);
+        var node = new NodeContext(new(VirtualNode.Self, "demo", "", ""), wake);
         var background = new BackgroundTasks(wake, new(fixture.Time, fixture.Log));
         var loop = new LoopServices(node, background, fixture.Time, fixture.Log);
         var manager = new SyncReplicationManager(fixture.Dcs, fixture.Server, loop);

@@ -60,7 +60,7 @@ public class FaultBarrierTests
         using var fixture = new VirtualNode(Config);
         fixture.Faults.Throw(nameof(IDcs.WriteIfLeaderAsync));
         var wake = new WakeUp();
-        var node = new NodeContext(new(VirtualNode.Self, "demo", "", "", null), wake);
+        var node = new NodeContext(new(VirtualNode.Self, "demo", "", ""), wake);
         var background = new BackgroundTasks(wake, new(fixture.Time, fixture.Log));
         var loop = new LoopServices(node, background, fixture.Time, fixture.Log);
         var manager = new SyncReplicationManager(fixture.Faults.Wrap<IDcs>(fixture.Dcs), fixture.Server, loop);

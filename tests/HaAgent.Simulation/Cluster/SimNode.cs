@@ -46,8 +46,7 @@ internal sealed class SimNode
                 new NodeName(host.Name),
                 cluster.Plan.RealEtcd?.Scope ?? SimCluster.Scope,
                 $"postgres://{host}:5432/postgres",
-                $"http://{host}:8008/patroni",
-                null
+                $"http://{host}:8008/patroni"
             )
             {
                 WalKey = $"key-{host}",

@@ -57,8 +57,7 @@ internal sealed class NodeWithRecords
             new NodeName(self),
             "demo",
             $"postgres://{self}:5432/postgres",
-            $"http://{self}:8008/patroni",
-            null
+            $"http://{self}:8008/patroni"
         );
         _settings = HaSettings.Default with
         {

@@ -36,7 +36,7 @@ internal sealed class VirtualNode : IDisposable
         _loop = new(
             new HaLoopDependencies
             {
-                Identity = new(Self, "demo", "postgres://a:5432/postgres", "http://a:8008/patroni", null),
+                Identity = new(Self, "demo", "postgres://a:5432/postgres", "http://a:8008/patroni"),
                 Dcs = Faults.Wrap<IDcs>(Dcs),
                 Postgres = Faults.Wrap<IPostgresServer>(Server),
                 Peers = Faults.Wrap<IPeers>(Members),

@@ -16,7 +16,7 @@ namespace HaAgent.Features.Health.Checks;
 /// The addresses are alternatives, like the hosts of a libpq connection string: a client skips those that refuse the
 /// connection or time out, and depends on the first that does neither.
 /// </remarks>
-internal sealed class ClientAddressChecks(NodeIdentity identity, TimeProvider clock)
+internal sealed class ClientAddressChecks(TimeProvider clock)
 {
     /// <summary>A proxy may alternate between its servers, so a single address gets several logins.</summary>
     private const int MinLogins = 3;
@@ -99,9 +99,9 @@ internal sealed class ClientAddressChecks(NodeIdentity identity, TimeProvider cl
             .Select(finding => finding with { Question = expiry <= now ? Question.Writes : Question.Security });
     }
 
-    private SqlAddress[] GetAddresses(CheckContext check) =>
+    private static SqlAddress[] GetAddresses(CheckContext check) =>
         ClientAddressSchema.Addresses.Read(check.Options.Local.Root)
-        ?? (SqlAddress.FromConnUrl(identity.ProxyUrl) is { } proxy ? [proxy] : []);
+        ?? (SqlAddress.FromConnUrl(check.Status.Postgres.ProxyUrl) is { } proxy ? [proxy] : []);
 
     private async Task<Finding?> ProbeAsync(SqlAddress address) =>
         await ClientProbe.FindErrorAsync(address, clock) is { } error

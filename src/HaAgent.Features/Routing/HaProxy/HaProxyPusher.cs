@@ -152,7 +152,7 @@ internal sealed class HaProxyPusher(
         }
 
         _schedule.ConfirmPending(Now);
-        Report([.. RuntimeApiClient.FindProblems(servers, backends, self)]);
+        Report([.. RuntimeApiClient.FindProblems(servers, backends, _schedule.GetSelf(status.Latest))]);
         foreach (var (server, isUp) in changes.Distinct().Where(change => change.Server.IsUp != change.IsUp))
         {
             HaProxyLog.Pushed(log, server.Backend, server.Name, isUp ? "up" : "down", _address);

@@ -36,6 +36,9 @@ internal sealed class PushSchedule(ImmutableArray<HaProxyBackend> backends, Memb
 
     public IReadOnlyList<RoutePush> Pending => [.. _pending.Values.Select(entry => entry.Push)];
 
+    /// <summary>Returns this member with its current address, which a reload can change.</summary>
+    public Member GetSelf(NodeStatus? status) => self with { ConnUrl = status?.Postgres.ConnUrl ?? self.ConnUrl };
+
     /// <summary>Records the changes since the last call, and drops the pushes that are outdated.</summary>
     /// <returns>Whether there is a new push.</returns>
     public bool Update(NodeStatus? status, Instant now)
@@ -105,7 +108,7 @@ internal sealed class PushSchedule(ImmutableArray<HaProxyBackend> backends, Memb
     {
         foreach (var backend in backends)
         {
-            yield return (backend, self, RouteRules.GetOwnState(status, backend.Check, now));
+            yield return (backend, GetSelf(status), RouteRules.GetOwnState(status, backend.Check, now));
             if (status.Cluster is not { } cluster || status.IsStale(now) || RouteRules.IsDcsOutdated(status))
             {
                 continue;

@@ -30,7 +30,8 @@ internal static class ServiceDescriber
                     State: PostgresState.Running,
                     Role: PostgresRole.Primary or PostgresRole.Replica or PostgresRole.StandbyLeader,
                 }
-            || MemberUrl.GetAddress(identity.ConnUrl, DefaultPostgresPort) is not var (host, port)
+            || MemberUrl.GetAddress(status.Postgres.ConnUrl ?? identity.ConnUrl, DefaultPostgresPort)
+                is not var (host, port)
             || !Uri.TryCreate(
                 MemberUrl.BracketIpv6Host(status.Settings.ApiUrl ?? identity.ApiUrl),
                 UriKind.Absolute,

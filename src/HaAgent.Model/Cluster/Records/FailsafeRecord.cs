@@ -28,15 +28,16 @@ public static class FailsafeRecord
 
     /// <summary>Returns the body of <c>POST /failsafe</c>: the leader's name, addresses and slot positions.</summary>
     public static string WriteRequest(
-        NodeIdentity leader,
+        NodeName leader,
+        string connUrl,
         string apiUrl,
         IEnumerable<KeyValuePair<string, Lsn>> slots
     ) =>
         JsonText.Compact(
             new JsonObject
             {
-                ["name"] = leader.Name.Value,
-                ["conn_url"] = leader.ConnUrl,
+                ["name"] = leader.Value,
+                ["conn_url"] = connUrl,
                 ["api_url"] = apiUrl,
                 ["slots"] = SlotPositionsRecord.ToJson(slots),
             }

@@ -118,7 +118,7 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
             }
 
             await reporter.BackUpAcceptedFilesAsync();
-            return Succeeded(reloaded, await reporter.FindPendingRestartAsync(filePlan.Parameters));
+            return Succeeded(reloaded, await FindPendingRestartAsync(reporter, filePlan));
         }
         catch (NpgsqlException e)
         {
@@ -143,6 +143,18 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
                 await session.DisposeAsync();
             }
         }
+    }
+
+    /// <summary>Also puts the addresses of the plan into effect, unless they need a restart.</summary>
+    private async Task<ImmutableArray<PendingParameter>> FindPendingRestartAsync(ReloadReporter reporter, FilePlan plan)
+    {
+        var pending = await reporter.FindPendingRestartAsync(plan.Parameters);
+        if (!pending.Any(parameter => parameter.Name is "port" or "listen_addresses"))
+        {
+            context.Addresses = plan.Configuration;
+        }
+
+        return pending;
     }
 
     private string ReadApplicationName()

@@ -156,13 +156,17 @@ public sealed record PostgresOptions
 
     /// <summary>Returns a copy with the reloadable settings and credentials of <paramref name="reloaded"/>.</summary>
     /// <remarks>
-    /// The scope, member name, addresses and paths keep their values, because the running server, the member key and
-    /// the lock on the data directory depend on them. The bootstrap settings keep their values too.
+    /// The scope, member name and paths keep their values, because the running server, the member key and the lock on
+    /// the data directory depend on them. The bootstrap settings keep their values too.
     /// </remarks>
     internal PostgresOptions WithReloaded(PostgresOptions reloaded) =>
         this with
         {
             Section = reloaded.Section,
+            ListenAddresses = reloaded.ListenAddresses,
+            Port = reloaded.Port,
+            ConnectAddress = reloaded.ConnectAddress,
+            ProxyAddress = reloaded.ProxyAddress,
             Superuser = reloaded.Superuser,
             Replication = reloaded.Replication,
             Rewind = reloaded.Rewind,
@@ -213,14 +217,11 @@ public static class PostgresSchema
     /// The section also takes the <see href="docs/reference/settings.md#local-or-dynamic-configuration">settings that
     /// can be local or dynamic</see>.
     /// </summary>
-    public static readonly SettingSection Section = new("postgresql")
-    {
-        VariablePrefix = "POSTGRESQL_",
-        Traits = AtStartup,
-    };
+    public static readonly SettingSection Section = new("postgresql") { VariablePrefix = "POSTGRESQL_" };
 
     /// <summary>
-    /// Sets <c>listen_addresses</c> and <c>port</c>. The agent connects to its server through this address.
+    /// Sets <c>listen_addresses</c> and <c>port</c>. The agent connects to its server through this address. A change
+    /// needs a reload, and then a restart of PostgreSQL.
     /// </summary>
     public static readonly Setting<(string[] Hosts, int Port)> Listen = Section.Required(
         "listen",
@@ -247,20 +248,21 @@ public static class PostgresSchema
     public static readonly Setting<string> DataDirectory = Section.Required(
         "data_dir",
         FullPath,
-        "Specify the path of PostgreSQL's data directory."
+        "Specify the path of PostgreSQL's data directory.",
+        AtStartup
     );
 
     /// <summary>
     /// The directory of <c>postgresql.conf</c>, as in the <see href="docs/start/debian.md">Debian layout</see>.
     /// </summary>
     /// <value>as <c>data_dir</c></value>
-    public static readonly Setting<string?> ConfigDirectory = Section.Optional("config_dir", FullPath);
+    public static readonly Setting<string?> ConfigDirectory = Section.Optional("config_dir", FullPath, AtStartup);
 
     /// <summary>The password file that the agent writes for replication and for PostgreSQL's programs.</summary>
-    public static readonly Setting<string> PassFile = Section.Add("pgpass", FullPath, "~/pgpass");
+    public static readonly Setting<string> PassFile = Section.Add("pgpass", FullPath, "~/pgpass", AtStartup);
 
     /// <summary>The older place of <c>name</c>.</summary>
-    public static readonly Setting MemberName = Section.Optional("name", Scalar, NoVariable);
+    public static readonly Setting MemberName = Section.Optional("name", Scalar, NoVariable | AtStartup);
 
     /// <summary>All sections that <see cref="PostgresOptions"/> is read from.</summary>
     public static readonly SettingSection[] Sections =

@@ -22,9 +22,11 @@ internal sealed record LocalEndpoint(string Host, int Port);
 /// <param name="binaryVersion">
 /// Returns the version of the local executables. A server that this one replicates from has the same major version.
 /// </param>
+/// <param name="addresses">Returns the options whose <c>listen</c> is in effect; by default the current ones.</param>
 internal sealed class PostgresConnections(
     Func<PostgresEffectiveConfiguration> configuration,
-    Func<PostgresVersion>? binaryVersion = null
+    Func<PostgresVersion>? binaryVersion = null,
+    Func<PostgresOptions>? addresses = null
 )
 {
     /// <summary>The application name of the agent's short-lived sessions.</summary>
@@ -233,14 +235,18 @@ internal sealed class PostgresConnections(
     /// </summary>
     internal LocalEndpoint GetLocalEndpoint(PostmasterPidFile? pidFile, bool useSocket)
     {
-        var port = pidFile is { Port: > 0 } ? pidFile.Port : configuration().Local.Port;
+        var options = addresses?.Invoke() ?? configuration().Local;
+        var port = pidFile is { Port: > 0 } ? pidFile.Port : options.Port;
         var parameters = configuration().GetParameters(isPrimary: true);
         if (useSocket && FindSocketDirectory(pidFile, parameters) is { } socket)
         {
             return new LocalEndpoint(socket, port);
         }
 
-        var hosts = configuration().Local.ListenAddresses.Split(',');
+        // A server that this agent has not started may listen elsewhere.
+        var configured = options.ListenAddresses.Split(',');
+        var actual = pidFile?.ListenAddress ?? "";
+        var hosts = actual == "" || configured.Contains(actual) ? configured : [actual];
         if (hosts.Any(host => host is "*" or "localhost" or "0.0.0.0" or "127.0.0.1"))
         {
             return new LocalEndpoint("localhost", port);

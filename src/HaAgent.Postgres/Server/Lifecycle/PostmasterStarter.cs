@@ -138,6 +138,7 @@ internal sealed class PostmasterStarter(
         }
 
         PrepareSyncStandbyNames(plan);
+        var previousAddresses = context.Addresses;
         var firstResult = await LaunchWithAsync(filePlan);
         var result = firstResult;
         while (result.Outcome == StartOutcome.Failed && await PlanRetryAsync(filePlan, BuildPlanAsync) is { } retryPlan)
@@ -166,8 +167,11 @@ internal sealed class PostmasterStarter(
 
         return result;
 
-        Task<StartResult> LaunchWithAsync(FilePlan files) =>
-            LaunchAsync(files, plan.Timelines, spawnDeadline, readyDeadline, killCount, cancellationToken);
+        Task<StartResult> LaunchWithAsync(FilePlan files)
+        {
+            context.Addresses = files.FallbackArguments is [] ? files.Configuration : previousAddresses;
+            return LaunchAsync(files, plan.Timelines, spawnDeadline, readyDeadline, killCount, cancellationToken);
+        }
 
         async Task<FilePlan> BuildPlanAsync() =>
             AdaptToStart(

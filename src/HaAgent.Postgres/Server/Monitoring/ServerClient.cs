@@ -18,7 +18,8 @@ internal abstract class ServerClient : ServerSettings
     {
         Runner = new ProcessRunner(clock);
         Binary = new ServerBinary(Runner, () => Configuration);
-        Connections = new PostgresConnections(() => Configuration, () => Binary.LastVersion);
+        Addresses = Configuration;
+        Connections = new PostgresConnections(() => Configuration, () => Binary.LastVersion, () => Addresses.Local);
         Sessions = new RoutineSessions(this);
         ControlData = new PgControlData(Runner, () => Configuration, options.DataDirectory);
     }
@@ -35,12 +36,26 @@ internal abstract class ServerClient : ServerSettings
 
     public ReadingCache Readings { get; } = new();
 
-    /// <summary>Checks whether a process listens on the configured address. Blocks for up to two seconds.</summary>
+    /// <summary>
+    /// The configuration whose addresses the agent connects to and publishes. After a reload has changed
+    /// <c>listen</c>, this is the earlier one until the server is restarted.
+    /// </summary>
+    public PostgresEffectiveConfiguration Addresses
+    {
+        get;
+        set
+        {
+            field = value;
+            Readings.Update(before => before with { ConnUrl = value.ConnUrl, ProxyUrl = value.ProxyUrl });
+        }
+    }
+
+    /// <summary>Checks whether a process listens on the server's address. Blocks for up to two seconds.</summary>
     public SocketError ConnectToOwnAddress() =>
         PostmasterPing.Connect(
             Connections.GetLocalEndpoint(pidFile: null, useSocket: true).Host,
             Connections.GetLocalEndpoint(pidFile: null, useSocket: false).Host,
-            Options.Port
+            Addresses.Local.Port
         );
 
     /// <summary>Opens a superuser session on the local server, even if all ordinary connections are in use.</summary>

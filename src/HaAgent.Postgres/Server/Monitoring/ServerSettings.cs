@@ -28,7 +28,7 @@ internal abstract class ServerSettings
         }
     }
 
-    /// <summary>The local options. A reload never changes the scope, member name, addresses or paths in them.</summary>
+    /// <summary>The local options. A reload never changes the scope, member name or paths in them.</summary>
     public PostgresOptions Options => _configuration.Local;
 
     public TimeProvider Clock { get; }

@@ -121,7 +121,7 @@ public class DynamicConfigFuzzTests
 
     private static void Decide(NodeView view)
     {
-        var identity = new NodeIdentity(view.Self, "demo", "postgres://a:5432/postgres", "http://a:8008/patroni", null);
+        var identity = new NodeIdentity(view.Self, "demo", "postgres://a:5432/postgres", "http://a:8008/patroni");
         view = view with { State = view.State.Apply(new Observed(view)) };
         Assert.NotEmpty(
             ReasonText.Render(view.Self, Decider.Decide(view).Decision.Reason, view.At, view.Settings.Pause)

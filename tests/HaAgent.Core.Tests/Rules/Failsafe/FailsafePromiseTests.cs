@@ -95,7 +95,7 @@ public class FailsafePromiseTests
     public async Task IsNotConfirmed_WhenItCannotBeSaved()
     {
         var wake = new WakeUp();
-        var node = new NodeContext(new(new("b"), "demo", "", "", null), wake);
+        var node = new NodeContext(new(new("b"), "demo", "", ""), wake);
         var background = new BackgroundTasks(wake, new(TimeProvider.System, NullLogger.Instance));
         var effects = new FailsafeEffects(
             new UnreachablePeers(),

@@ -199,7 +199,7 @@ public class SwitchoverRequestTests
         var dcs = new RefusingDcs(isUnavailable: true);
         var queue = new RequestQueue(TimeProvider.System);
         var wake = new WakeUp();
-        var node = new NodeContext(new(new("a"), "batman", "", "", null), wake);
+        var node = new NodeContext(new(new("a"), "batman", "", ""), wake);
         var background = new BackgroundTasks(wake, new(TimeProvider.System, NullLogger.Instance));
         var failsafe = new FailsafeEffects(
             new UnreachablePeers(),

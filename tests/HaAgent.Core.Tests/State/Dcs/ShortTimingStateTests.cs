@@ -150,7 +150,7 @@ public class ShortTimingStateTests
     [Fact]
     public void PublishesShortTtl_OnReplicas()
     {
-        var identity = new NodeIdentity(new("b"), "demo", "postgres://b:5432/postgres", "http://b:8008/patroni", null);
+        var identity = new NodeIdentity(new("b"), "demo", "postgres://b:5432/postgres", "http://b:8008/patroni");
         var replica = Replica(leaderTtl: Configured.Ttl).Observe().WithSettings(s => s.With(Configured));
         Assert.Contains("\"ttl\":5", MemberRecordTask.BuildJson(replica, identity), StringComparison.Ordinal);
         Assert.DoesNotContain(
@@ -170,7 +170,7 @@ public class ShortTimingStateTests
     [Fact]
     public void DoesNotPublishShortTtl_WhileDcsClientRequestsLongerLease()
     {
-        var identity = new NodeIdentity(new("a"), "demo", "postgres://a:5432/postgres", "http://a:8008/patroni", null);
+        var identity = new NodeIdentity(new("a"), "demo", "postgres://a:5432/postgres", "http://a:8008/patroni");
         var view = ActiveLeader().WithSettings(s => s.With(Configured)).Build();
         string BuildRecord(Timing client) =>
             MemberRecordTask.BuildJson(

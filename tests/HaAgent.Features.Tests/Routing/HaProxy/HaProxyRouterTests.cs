@@ -28,7 +28,7 @@ public sealed class HaProxyRouterTests : IAsyncDisposable
 
     public HaProxyRouterTests() =>
         _router = new HaProxyRouter(
-            new NodeIdentity(NodeStatusBuilder.Self, "demo", "postgres://[::1]:1/postgres", "", ProxyUrl: null),
+            new NodeIdentity(NodeStatusBuilder.Self, "demo", "postgres://[::1]:1/postgres", ""),
             _status,
             _ => { },
             _clock,

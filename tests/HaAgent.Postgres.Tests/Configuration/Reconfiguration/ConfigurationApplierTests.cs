@@ -123,7 +123,7 @@ public class ConfigurationApplierTests
     }
 
     [Fact]
-    public async Task AppliesLocalChangesExceptNamesAddressesAndPaths()
+    public async Task AppliesLocalChangesExceptNamesAndPaths()
     {
         await using var a = await TestServer.StartPrimaryAsync();
         var (pid, port) = (a.Pid, a.Options.Port);
@@ -147,8 +147,8 @@ public class ConfigurationApplierTests
         Assert.Equal("65MB", await a.QueryAsync("SHOW maintenance_work_mem"));
         Assert.Equal("1", await a.QueryAsync("SELECT count(*) FROM pg_hba_file_rules WHERE address = '192.0.2.1'"));
         Assert.Equal(("demo", pid), (await a.QueryAsync("SHOW cluster_name"), a.Pid));
-        Assert.Equal($"postgres://127.0.0.1:{port}/postgres", a.Server.Configuration.ConnUrl);
-        Assert.Empty(applied.PendingRestart);
+        Assert.Equal($"postgres://127.0.0.1:{port}/postgres", a.Server.Latest.ConnUrl);
+        Assert.Equal(["listen_addresses", "port"], applied.PendingRestart.Select(parameter => parameter.Name));
     }
 
     [Fact]
