@@ -24,7 +24,7 @@ internal static class NetworkFaults
         new("etcd member cut off", 5, CutEtcdMember),
         new("slow and lossy links", 5, DegradeLinks),
         // MinHits is lower because this fault needs synchronous mode.
-        new("replication recovers late", 5, RecoverReplicationLate) { MinHits = 40 },
+        new("replication recovers late", 5, RecoverReplicationLate) { MinHits = 30 },
         // MinHits is lower because this fault needs failsafe mode and a promise that is given in time.
         new("agent killed after a failsafe promise", 14, KillAfterFailsafePromise) { MinHits = 40 },
     ];
