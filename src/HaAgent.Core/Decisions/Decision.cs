@@ -25,7 +25,14 @@ public abstract record Decision
     /// <param name="Until">
     /// When to evaluate the rules again if nothing changes first; null means after <c>loop_wait</c>.
     /// </param>
-    public sealed record Wait(Reason Reason, Instant? Until = null) : Decision(Reason);
+    public sealed record Wait(Reason Reason, Instant? Until = null) : Decision(Reason)
+    {
+        /// <summary>
+        /// Whether only a preference for another candidate keeps this node from acquiring the lock. The first such wait
+        /// of an election starts the time for which the node yields.
+        /// </summary>
+        public bool CouldHaveWon { get; init; }
+    }
 
     /// <summary>Renew the lease and confirm that this node holds the leader lock.</summary>
     /// <param name="MayCreate">

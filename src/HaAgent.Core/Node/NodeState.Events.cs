@@ -149,7 +149,6 @@ public sealed partial record NodeState
             PeerServerPolled server => this with { Peers = Peers.WithServer(server) },
             PeerResponded response => this with { Peers = Peers.WithReading(response.Reading) },
             YieldedToCandidate yielded => this with { Dcs = Dcs.WithYield(yielded.At) },
-            YieldedToPreferredCandidate yielded => this with { Dcs = Dcs.WithYieldToPreferred(yielded.At) },
             PeerPollEnded => this with { Peers = Peers.WithPollEnded() },
             _ => null,
         };

@@ -276,8 +276,7 @@ public static class ReasonText
                 $"following a different leader because i am not the healthiest node ({facts.Node} is in the preferred site)",
             PeerHasHigherPriority =>
                 $"following a different leader because i am not the healthiest node ({facts.Node} has a higher failover_priority)",
-            PeerHasLessToReplay =>
-                $"yielding to {facts.Node}, which has the same WAL and much less of it left to replay",
+            PeerHasLessToReplay => $"yielding to {facts.Node}, which has the same WAL and less of it left to replay",
             PeerHasMoreSlots =>
                 $"following a different leader because i am not the healthiest node ({facts.Node} has more logical slots)",
             PeerTlsFailed =>

@@ -126,8 +126,10 @@ internal static class Waits
             or PeerIsHealthier
             or PeerIsInPreferredSite
             or PeerHasHigherPriority
+            or PeerHasMoreSlots
+            or PeerHasLessToReplay
             or ReplayPaused => new WaitEnd.Deadline("ttl"),
-            PeerHasMoreSlots or PeerHasLessToReplay or CrashHandoverPolling => new WaitEnd.Deadline("5 s"),
+            CrashHandoverPolling => new WaitEnd.Deadline("5 s"),
             WaitingForPeers
             or PollingPeers
             or WriteGatePollingMembers

@@ -33,11 +33,8 @@ internal sealed class DecisionExecutor(
         handlers.Failsafe.DeleteObsoletePromise(view.State);
         switch (decision)
         {
-            case Decision.Wait { Reason.Id: ReasonId.PeerHasMoreSlots or ReasonId.PeerHasLessToReplay }:
+            case Decision.Wait { CouldHaveWon: true }:
                 loop.Node.Apply(new YieldedToCandidate(view.At));
-                break;
-            case Decision.Wait { Reason.Id: ReasonId.PeerIsInPreferredSite or ReasonId.PeerHasHigherPriority }:
-                loop.Node.Apply(new YieldedToPreferredCandidate(view.At));
                 break;
             case Decision.Wait:
                 break;

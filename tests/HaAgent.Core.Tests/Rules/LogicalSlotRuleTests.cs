@@ -125,11 +125,11 @@ public class LogicalSlotRuleTests
     public void AcquiresTheLock_WhenTheMemberWithTheCopyHasNotAcquiredTheLockInTime() =>
         WithSlotCopies(Given.Replica(), b: false, c: true)
             .WithoutLeader()
-            .WithState(s => s with { Dcs = s.Dcs.WithYield(Given.Now - TimeSpan.FromSeconds(5)) })
+            .WithState(s => s with { Dcs = s.Dcs.WithYield(Given.Now - TimeSpan.FromSeconds(30)) })
             .WithUnreachablePeer("a")
             .WithPeer("c", DefaultLsn)
             .WithState(s =>
-                s.With(new() { Loss = new(Given.Now - TimeSpan.FromSeconds(5), new("a"), LockEndCause.Expired, null) })
+                s.With(new() { Loss = new(Given.Now - TimeSpan.FromSeconds(30), new("a"), LockEndCause.Expired, null) })
             )
             .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
 

@@ -85,10 +85,6 @@ public class ReplicaRuleTests
             .With(view => view with { At = Given.Now + TimeSpan.FromSeconds(2) })
             .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
 
-    /// <summary>
-    /// The node yields to a replaying peer at the same LSN, but for at most one <c>ttl</c> (invariant L1 in
-    /// docs/develop/invariants.md).
-    /// </summary>
     [Fact]
     public void YieldsToReplayingPeer_WhenOwnReplayIsPaused()
     {
@@ -102,11 +98,6 @@ public class ReplicaRuleTests
             .Copy()
             .WithPeer("c", DefaultLsn - 1)
             .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
-        paused
-            .Copy()
-            .WithPeer("c", DefaultLsn)
-            .WithState(s => s.With(new() { Loss = s.Dcs.Loss! with { At = Given.Now - TimeSpan.FromSeconds(30) } }))
-            .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
     }
 
     [Fact]
@@ -117,23 +108,6 @@ public class ReplicaRuleTests
             .WithUnreachablePeer("a")
             .WithPeer("c", DefaultLsn, tags: t => t with { FailoverPriority = 2 }, paused: true)
             .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
-
-    [Theory]
-    [InlineData(29, ReasonId.PeerHasHigherPriority)]
-    [InlineData(30, ReasonId.AcquiringAsBestCandidate)]
-    public void YieldsForOneTtl_WhenPeerHasHigherPriority(int seconds, ReasonId expected)
-    {
-        var since = Given.Now - TimeSpan.FromSeconds(seconds);
-        var given = Given
-            .Replica()
-            .WithLeaderLost()
-            .WithUnreachablePeer("a")
-            .WithPeer("c", DefaultLsn, tags: t => t with { FailoverPriority = 2 })
-            .WithState(s => s.With(new() { Loss = s.Dcs.Loss! with { At = since }, RegisteredSince = since }))
-            .WithState(s => s with { Dcs = s.Dcs.WithYieldToPreferred(since) });
-
-        Assert.Equal(expected, Decider.Decide(given.Build()).Decision.Reason.Id);
-    }
 
     [Fact]
     public void WaitsOneTtlForUnreachablePeers_WhenBehindReleasedLeader()

@@ -1,127 +1,63 @@
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.State.Election;
+using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Rules.Election;
 
-/// <summary>
-/// Compares this node with the other members to decide whether this node should try to acquire the leader lock.
-/// </summary>
+/// <summary>Compares this node with the other candidates: first by WAL, and then by preference.</summary>
 internal static class CandidateRanking
 {
-    public enum RankingVerdict
-    {
-        Healthiest,
-        AnotherIsAhead,
-
-        /// <summary>
-        /// Another member is at the same LSN and is replaying WAL, while replay is paused on this node.
-        /// </summary>
-        AnotherIsReplaying,
-        AnotherIsInSite,
-        AnotherHasPriority,
-    }
-
-    /// <summary>
-    /// Whether WAL replay is paused on this node. A node with paused replay takes longer to promote, because it must
-    /// first replay the WAL that it has received.
-    /// </summary>
-    public enum ReplayState
-    {
-        Running,
-
-        /// <summary>Replay is paused. A member at the same LSN whose replay is running takes precedence.</summary>
-        Paused,
-
-        /// <summary>
-        /// Replay is paused, but the other members have had time to acquire the lock, and none has acquired it. Paused
-        /// replay is therefore no longer a reason for this node to yield.
-        /// </summary>
-        PausedAfterWaiting,
-    }
-
-    public readonly record struct RankingResult(RankingVerdict Verdict, NodeName Node, Lsn PeerLsn);
-
-    /// <summary>Finds the first member to which this node must yield, if any.</summary>
-    /// <param name="position">This node's WAL position, measured during this election.</param>
-    /// <param name="replay">This node's replay state.</param>
-    /// <param name="getPreference">Returns the rank of a member among those with equal WAL.</param>
-    /// <param name="formerLeader">
-    /// The leader that failed. At an equal LSN, this node never yields to that member.
-    /// </param>
-    /// <param name="clusterTimeline">
-    /// The cluster's current timeline; unknown unless <c>check_timeline</c> is on. Standbys on an older timeline are
-    /// ignored.
-    /// </param>
-    /// <param name="isOnAbandonedBranch">
-    /// Tests whether a member is on an old timeline, past the point at which the cluster left that timeline. Such a
-    /// position ranks below any position in the cluster's history, whatever its LSN.
-    /// </param>
+    /// <summary>Returns a candidate that has more of the cluster's WAL than this node; null if there is none.</summary>
     /// <remarks>
-    /// Unreachable members are ignored, and so are standbys that are ineligible or report no position. A separate
-    /// election rule waits for members that are alive but cannot be queried.
+    /// A position on an abandoned branch ranks below any position in the cluster's history, whatever its LSN.
     /// </remarks>
-    public static RankingResult Rank(
-        NodeName self,
-        WalPosition position,
-        ReplayState replay,
-        Func<NodeName, (bool IsInSite, int Priority)> getPreference,
-        NodeName formerLeader,
-        Timeline clusterTimeline,
-        Func<NodeName, Timeline, Lsn, bool> isOnAbandonedBranch,
-        IEnumerable<PeerReading> readings
-    )
+    public static (NodeName Name, Lsn Position)? FindCandidateAhead(NodeView view)
     {
-        var isSelfDiverged = isOnAbandonedBranch(self, position.Timeline, position.Lsn);
-        foreach (var reading in readings)
+        foreach (var (reading, peer) in GetRivals(view))
         {
-            if (reading.Response is not PeerResponse.Answered { InRecovery: true } peer)
+            if (!Candidates.IsRelevant(view, reading) || SyncElection.IsPeerAheadOnOlderTimeline(view, reading))
             {
                 continue;
             }
 
-            if (peer.Tags.NoFailover || peer.WatchdogFailed)
+            var isOnBetterBranch =
+                IsOnAbandonedBranch(view)
+                && peer.Timeline.IsKnown
+                && !AbandonedBranch.Contains(view, reading.Name, peer.Timeline, peer.Position);
+            if (peer.Position > view.Position() || isOnBetterBranch)
             {
-                continue;
-            }
-
-            if (clusterTimeline.IsKnown && peer.Timeline.IsKnown && peer.Timeline < clusterTimeline)
-            {
-                continue;
-            }
-
-            var isPeerDiverged = isOnAbandonedBranch(reading.Name, peer.Timeline, peer.Position);
-            if (isPeerDiverged && !isSelfDiverged)
-            {
-                continue;
-            }
-
-            var isOnBetterBranch = isSelfDiverged && !isPeerDiverged && peer.Position.IsKnown && peer.Timeline.IsKnown;
-            if (peer.Position > position.Lsn || isOnBetterBranch)
-            {
-                return new RankingResult(RankingVerdict.AnotherIsAhead, reading.Name, peer.Position);
-            }
-
-            var yieldsAtEqualPosition = reading.Name == formerLeader || peer.HasWriteFault;
-            if (!peer.Position.IsKnown || peer.Position != position.Lsn || yieldsAtEqualPosition)
-            {
-                continue;
-            }
-
-            if (replay == ReplayState.Paused && !peer.ReplayPaused)
-            {
-                return new RankingResult(RankingVerdict.AnotherIsReplaying, reading.Name, peer.Position);
-            }
-
-            var (own, other) = (getPreference(self), getPreference(reading.Name));
-            if (other.CompareTo(own) > 0 && (!peer.ReplayPaused || replay != ReplayState.Running))
-            {
-                var verdict =
-                    other.IsInSite == own.IsInSite ? RankingVerdict.AnotherHasPriority : RankingVerdict.AnotherIsInSite;
-                return new RankingResult(verdict, reading.Name, peer.Position);
+                return (reading.Name, peer.Position);
             }
         }
 
-        return new RankingResult(RankingVerdict.Healthiest, NodeName.None, Lsn.Unknown);
+        return null;
+    }
+
+    /// <summary>
+    /// Returns why a candidate with the same WAL is preferable to this node, with its name in <see cref="Facts.Node"/>.
+    /// Null if none is.
+    /// </summary>
+    public static Reason? FindPreferredCandidate(NodeView view)
+    {
+        if (view.Sql() is not { } sql)
+        {
+            return null;
+        }
+
+        var own = GetOwnPreference(view, sql);
+        var better =
+            from rival in GetRivals(view)
+            where rival.Peer.Position == sql.Position
+            let name = rival.Reading.Name
+            let preference = GetPreference(view, name, rival.Peer)
+            where preference.Key.CompareTo(own.Key) > 0
+            // The previous leader has just failed or stepped down, so it is preferable only to a faulty node.
+            where name != view.State.Dcs.Loss?.Leader || preference.CanWrite != own.CanWrite
+            orderby preference.Key descending
+            select new Reason(preference.GetAdvantageOver(own), new Facts { Node = name });
+        return better.FirstOrNull();
     }
 
     /// <summary>Returns every reason why a member cannot become leader, according to its response.</summary>
@@ -158,6 +94,54 @@ internal static class CandidateRanking
         ];
         return checks.Where(check => check.Applies).Select(check => check.Obstacle);
     }
+
+    /// <summary>Returns the standbys that have reported a position, and could be elected.</summary>
+    private static IEnumerable<(PeerReading Reading, PeerResponse.Answered Peer)> GetRivals(NodeView view)
+    {
+        foreach (var member in Candidates.GetElectable(view))
+        {
+            if (Candidates.GetReading(view, member.Name) is not { Response: PeerResponse.Answered peer } reading)
+            {
+                continue;
+            }
+
+            var mayLead = peer.InRecovery && !peer.Tags.NoFailover && !peer.WatchdogFailed;
+            var isOnOldTimeline = peer.Timeline.IsKnown && peer.Timeline < Candidates.GetRequiredTimeline(view);
+            var isOnWorseBranch =
+                AbandonedBranch.Contains(view, member.Name, peer.Timeline, peer.Position) && !IsOnAbandonedBranch(view);
+            if (mayLead && peer.Position.IsKnown && !isOnOldTimeline && !isOnWorseBranch)
+            {
+                yield return (reading, peer);
+            }
+        }
+    }
+
+    private static bool IsOnAbandonedBranch(NodeView view) =>
+        AbandonedBranch.Contains(view, view.Self, view.Timeline(), view.Position());
+
+    private static Preference GetOwnPreference(NodeView view, SqlReading.Answered sql) =>
+        new(
+            CanWrite: !view.State.WriteHealth.HasFault,
+            IsReplaying: !sql.ReplayPaused,
+            Candidates.IsInPreferredSite(view, view.Self),
+            view.Settings.Tags.FailoverPriority,
+            SlotCopies: -SlotCopies.GetOwnRank(view),
+            HasLittleToReplay(sql.Position, sql.Replayed)
+        );
+
+    private static Preference GetPreference(NodeView view, NodeName name, PeerResponse.Answered peer) =>
+        new(
+            CanWrite: !peer.HasWriteFault,
+            IsReplaying: !peer.ReplayPaused,
+            Candidates.IsInPreferredSite(view, name),
+            peer.Tags.FailoverPriority,
+            SlotCopies: -SlotCopies.GetRequired(view).Rank(name),
+            HasLittleToReplay(peer.Position, peer.Replayed)
+        );
+
+    /// <summary>A promotion must first replay all received WAL.</summary>
+    private static bool HasLittleToReplay(Lsn position, Lsn replayed) =>
+        replayed.IsKnown && position.AheadOf(replayed) <= CrashedWal.RedoPerSecond;
 }
 
 /// <summary>A reason why the leader does not hand over to a member.</summary>

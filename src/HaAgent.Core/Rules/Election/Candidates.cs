@@ -44,12 +44,6 @@ internal static class Candidates
     private static readonly TimeSpan ExpiredShortLeaseTimeout = TimeSpan.FromMilliseconds(150);
 
     /// <summary>
-    /// How long this node waits for an equal but preferable candidate to acquire the lock. That candidate needs time
-    /// for one round of peer polls.
-    /// </summary>
-    private static readonly TimeSpan YieldTimeout = TimeSpan.FromSeconds(5);
-
-    /// <summary>
     /// Returns the other candidates of an election, sorted by name. They come from the current DCS snapshot and from
     /// the last snapshot that had a leader.
     /// </summary>
@@ -249,14 +243,8 @@ internal static class Candidates
     public static string? GetPreferredSite(NodeView view) =>
         view.GetFailoverRequest()?.Site ?? view.Cluster?.Status.CurrentSite;
 
-    /// <summary>Returns what decides between candidates with equal WAL. The greater value wins.</summary>
     /// <remarks>This node's site also comes from the DCS, so that all candidates compute the same order.</remarks>
-    public static (bool IsInSite, int Priority) GetPreference(NodeView view, NodeName name)
-    {
-        var tags =
-            name == view.Self ? view.Settings.Tags : (GetReading(view, name)?.Response as PeerResponse.Answered)?.Tags;
-        return (IsInSite(view, name, GetPreferredSite(view)), tags?.FailoverPriority ?? 0);
-    }
+    public static bool IsInPreferredSite(NodeView view, NodeName name) => IsInSite(view, name, GetPreferredSite(view));
 
     public static bool IsOtherCandidate(NodeView view, NodeName name) => GetOthers(view).Any(peer => peer.Name == name);
 
@@ -285,54 +273,6 @@ internal static class Candidates
 
         var isExempt = view.Sql() is not { InRecovery: false } && SyncElection.IsExemptFromLagLimit(view, candidate);
         return isExempt ? Lsn.Unknown : view.Cluster?.Status.Optime ?? Lsn.Unknown;
-    }
-
-    /// <summary>Finds a candidate that ties with this node in the election but is preferable.</summary>
-    /// <returns>
-    /// The candidate and the time until which this node yields to it. Null if there is no such candidate, if that time
-    /// has passed, or if an operator has named this node as the candidate.
-    /// </returns>
-    public static (NodeName Name, Instant Until)? FindEqualCandidate(
-        NodeView view,
-        Func<NodeName, PeerResponse.Answered, bool> isPreferable
-    )
-    {
-        if (view.State.Dcs.Loss is not { } loss || view.IsRequestedCandidate())
-        {
-            return null;
-        }
-
-        var until = GetYieldStart(view, view.State.Dcs.YieldingSince) + YieldTimeout;
-        var better = GetOthers(view)
-            .Select(peer => peer.Name)
-            .FirstOrDefault(name =>
-                name != loss.Leader && GetResponseIfTied(view, name) is { } peer && isPreferable(name, peer)
-            );
-        return view.At < until && !better.IsNone ? (better, until) : null;
-    }
-
-    /// <summary>Returns the time from which a limited wait for another candidate is measured.</summary>
-    /// <param name="firstYield">When this node first yielded in this election; null if it has not.</param>
-    public static Instant GetYieldStart(NodeView view, Instant? firstYield)
-    {
-        // The time does not count while the other candidate cannot acquire the lock either.
-        var start = Instant.Max(firstYield ?? view.At, view.State.Dcs.GetWritableSince(view.At));
-        return Instant.Max(start, view.State.Dcs.Loss?.At + view.Settings.PrimaryRaceBackoff ?? start);
-    }
-
-    private static PeerResponse.Answered? GetResponseIfTied(NodeView view, NodeName name)
-    {
-        if (
-            GetReading(view, name) is not { Response: PeerResponse.Answered peer } reading
-            || !IsRelevant(view, reading)
-        )
-        {
-            return null;
-        }
-
-        var canLead = peer is { Tags.NoFailover: false, WatchdogFailed: false, ReplayPaused: false };
-        var hasSameWal = peer.Position == view.Position() && peer.Timeline == view.Timeline();
-        return canLead && hasSameWal && GetPreference(view, name) == GetPreference(view, view.Self) ? peer : null;
     }
 
     /// <summary>

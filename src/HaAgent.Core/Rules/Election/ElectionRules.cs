@@ -6,7 +6,6 @@ using HaAgent.Core.State.Dcs;
 using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Lease;
 using HaAgent.Model.Cluster;
-using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using static HaAgent.Core.Decisions.Decision;
 
@@ -64,16 +63,7 @@ internal static class ElectionRules
             WaitForCandidateWithAllWal
         ),
         new("R74", "Yield to the candidate of a switchover or manual failover.", YieldToRequestedCandidate),
-        new(
-            "R78",
-            "If the write probe fails on this node, yield for up to one ttl to a healthy candidate with as much WAL.",
-            YieldToHealthyCandidate
-        ),
-        new(
-            "R80",
-            "Yield to a candidate with more WAL, or for up to one ttl to a preferred site or a higher priority.",
-            YieldToBetterCandidate
-        ),
+        new("R80", "Yield to a candidate with more WAL.", YieldToBetterCandidate),
         new(
             "Y30",
             "Wait until enough synchronous standbys confirm that they are not ahead of this node.",
@@ -84,16 +74,7 @@ internal static class ElectionRules
             "Wait up to one ttl for a candidate that is up but cannot be polled because of a TLS error.",
             WaitForPeerWithTlsError
         ),
-        new(
-            "R88",
-            "Briefly yield to an equal candidate that has copies of more permanent logical slots.",
-            YieldToCandidateWithSlots
-        ),
-        new(
-            "R89",
-            "Briefly yield to an equal candidate that has much less WAL left to replay.",
-            YieldToCandidateWithLessReplay
-        ),
+        new("R87", "Yield for up to one ttl to a preferable candidate with the same WAL.", YieldToPreferredCandidate),
         new("R90", "Try to acquire the leader lock.", AcquireAsBestCandidate),
     ];
 
@@ -258,35 +239,20 @@ internal static class ElectionRules
         return null;
     }
 
-    private static Decision? YieldToHealthyCandidate(NodeView view)
-    {
-        // The wait is limited, because a Patroni member does not know of the fault and may be yielding to this node.
-        if (!view.State.WriteHealth.HasFault || view.IsLeaderlessForTtl())
-        {
-            return null;
-        }
-
-        var healthy = Candidates.GetPeersAbleToTakeOver(view, Candidates.GetElectable(view), view.Position());
-        return healthy.IsEmpty
-            ? null
-            : new Wait(new Reason(ReasonId.PeerIsHealthier, new Facts { Node = healthy[0] }), GetRecheckTime(view));
-    }
-
     internal static Decision? YieldToBetterCandidate(NodeView view)
     {
-        var ranking = RankCandidates(view);
-        if (ranking.Verdict == CandidateRanking.RankingVerdict.Healthiest)
+        if (CandidateRanking.FindCandidateAhead(view) is not var (name, position))
         {
             return null;
         }
 
         var facts = new Facts
         {
-            Node = ranking.Node,
+            Node = name,
             LocalLsn = view.Position(),
-            OtherLsn = ranking.PeerLsn,
+            OtherLsn = position,
         };
-        return new Wait(new Reason(ToReasonId(ranking.Verdict), facts), GetRecheckTime(view));
+        return new Wait(new Reason(ReasonId.PeerIsAhead, facts), GetRecheckTime(view));
     }
 
     internal static Decision? WaitForQuorum(NodeView view) =>
@@ -313,37 +279,24 @@ internal static class ElectionRules
         );
     }
 
-    private static Decision? YieldToCandidateWithSlots(NodeView view)
+    /// <remarks>
+    /// The preferred candidate may be unable to win, or may run Patroni and yield to this node, so the wait is limited.
+    /// This is the last rule that waits, so its time begins when this node could have won.
+    /// </remarks>
+    private static Decision? YieldToPreferredCandidate(NodeView view)
     {
-        if (SlotCopies.FindBetterCandidate(view) is not var (candidate, deadline))
+        // The other candidates yield to the one that an operator has named.
+        if (view.IsRequestedCandidate() || CandidateRanking.FindPreferredCandidate(view) is not { } reason)
         {
             return null;
         }
 
-        var reason = new Reason(ReasonId.PeerHasMoreSlots, new Facts { Node = candidate });
-        return new Wait(reason, Instant.Min(deadline, GetRecheckTime(view)));
-    }
-
-    private static Decision? YieldToCandidateWithLessReplay(NodeView view)
-    {
-        if (view.Sql() is not { Replayed: { IsKnown: true } replayed })
-        {
-            return null;
-        }
-
-        // A promotion must first replay all received WAL. Never yield to a candidate with fewer slot copies, because
-        // that candidate yields to this node.
-        var slots = SlotCopies.GetRequired(view);
-        var better = Candidates.FindEqualCandidate(view, (name, peer) =>
-            peer.Replayed.AheadOf(replayed) > CrashedWal.RedoPerSecond && slots.Rank(name) <= slots.Rank(view.Self)
-        );
-        if (better is not var (candidate, deadline))
-        {
-            return null;
-        }
-
-        var reason = new Reason(ReasonId.PeerHasLessToReplay, new Facts { Node = candidate });
-        return new Wait(reason, Instant.Min(deadline, GetRecheckTime(view)));
+        // No candidate can win while the DCS refuses writes.
+        var start = Instant.Max(view.State.Dcs.YieldingSince ?? view.At, view.State.Dcs.GetWritableSince(view.At));
+        var deadline = start + view.Settings.Ttl;
+        return view.At < deadline
+            ? new Wait(reason, Instant.Min(deadline, GetRecheckTime(view))) { CouldHaveWon = true }
+            : null;
     }
 
     private static Decision? AcquireAsBestCandidate(NodeView view) => Acquire(view, ReasonId.AcquiringAsBestCandidate);
@@ -426,60 +379,6 @@ internal static class ElectionRules
             || AbandonedBranch.Contains(view, request.Candidate, peer.Timeline, peer.Position);
         return Candidates.IsRelevant(view, reading) && !isBehind;
     }
-
-    private static CandidateRanking.RankingResult RankCandidates(NodeView view)
-    {
-        var previousLeader = view.State.Dcs.Loss?.Leader ?? NodeName.None;
-        var readings = Candidates
-            .GetOthers(view)
-            .Select(peer => Candidates.GetReading(view, peer.Name))
-            .OfType<PeerReading>()
-            .Where(reading =>
-                Candidates.IsRelevant(view, reading) && !SyncElection.IsPeerAheadOnOlderTimeline(view, reading)
-            );
-        return CandidateRanking.Rank(
-            view.Self,
-            view.Sql()?.WalPosition ?? default,
-            GetReplayState(view),
-            name => RespectsPreference(view) ? Candidates.GetPreference(view, name) : default,
-            previousLeader,
-            Candidates.GetRequiredTimeline(view),
-            (name, timeline, position) => AbandonedBranch.Contains(view, name, timeline, position),
-            readings
-        );
-    }
-
-    /// <summary>Returns whether sites and priorities decide between candidates with equal WAL.</summary>
-    /// <remarks>
-    /// The preferred candidate may be unable to win, for example because it cannot collect its votes. So this node
-    /// yields for one <c>ttl</c>, which does not begin before this node could win itself.
-    /// </remarks>
-    private static bool RespectsPreference(NodeView view) =>
-        SyncElection.CountMissingVotes(view) <= 0
-        && view.At < Candidates.GetYieldStart(view, view.State.Dcs.YieldingToPreferredSince) + view.Settings.Ttl;
-
-    private static CandidateRanking.ReplayState GetReplayState(NodeView view)
-    {
-        if (view.Sql() is not { ReplayPaused: true })
-        {
-            return CandidateRanking.ReplayState.Running;
-        }
-
-        // A node whose replay is paused yields for at most one ttl. A peer that ranks candidates differently may be
-        // yielding to this node, and an unlimited wait would leave the cluster without a leader.
-        return view.State.Dcs.Loss is { } loss && view.At < loss.At + view.Settings.Ttl
-            ? CandidateRanking.ReplayState.Paused
-            : CandidateRanking.ReplayState.PausedAfterWaiting;
-    }
-
-    private static ReasonId ToReasonId(CandidateRanking.RankingVerdict verdict) =>
-        verdict switch
-        {
-            CandidateRanking.RankingVerdict.AnotherIsReplaying => ReasonId.ReplayPaused,
-            CandidateRanking.RankingVerdict.AnotherHasPriority => ReasonId.PeerHasHigherPriority,
-            CandidateRanking.RankingVerdict.AnotherIsInSite => ReasonId.PeerIsInPreferredSite,
-            _ => ReasonId.PeerIsAhead,
-        };
 
     /// <summary>
     /// Applies <c>primary_race_backoff</c> after the leader's lease has expired. The replica first waits one

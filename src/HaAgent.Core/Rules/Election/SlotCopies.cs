@@ -87,24 +87,14 @@ internal static class SlotCopies
         return new RequiredSlots(cluster, [.. present.Select(slot => slot.Name)]);
     }
 
-    /// <summary>Finds a candidate that ties with this node in the election but has more slot copies.</summary>
-    /// <returns>
-    /// The candidate and the time until which this node yields to it. Null if there is no such candidate, if that time
-    /// has passed, or if an operator has named this node as the candidate.
-    /// </returns>
-    /// <remarks>
-    /// Slot copies rank below the WAL position, so preferring them never loses a commit. They also rank below
-    /// <c>failover_priority</c>: a Patroni member yields by priority and ignores slots, so any other order could make
-    /// the candidates wait for each other.
-    /// </remarks>
-    public static (NodeName Name, Instant Until)? FindBetterCandidate(NodeView view)
+    /// <summary>Returns this node's <see cref="RequiredSlots.Rank(NodeName)"/>.</summary>
+    public static int GetOwnRank(NodeView view)
     {
         var required = GetRequired(view);
 
         // A member key that cannot be written may still list copies that this node has lost.
         var isKeyOutdated = view.State.Dcs.RefusedUntil > view.At;
-        var ownRank = isKeyOutdated ? required.Rank(GetUsableCopies(view)) : required.Rank(view.Self);
-        return Candidates.FindEqualCandidate(view, (name, _) => required.Rank(name) < ownRank);
+        return isKeyOutdated ? required.Rank(GetUsableCopies(view)) : required.Rank(view.Self);
     }
 
     /// <summary>Returns whether a physical slot retains all WAL that the leader's slot of that name retains.</summary>

@@ -91,7 +91,8 @@ internal static class SwitchoverRules
     public static NodeName FindBest(NodeView view, IEnumerable<NodeName> healthyCandidates) =>
         healthyCandidates
             .OrderBy(SlotCopies.GetRequired(view).Rank)
-            .ThenByDescending(name => Candidates.GetPreference(view, name))
+            .ThenByDescending(name => Candidates.IsInPreferredSite(view, name))
+            .ThenByDescending(name => GetResponse(view, name).Tags.FailoverPriority)
             .ThenByDescending(name => GetResponse(view, name).Position)
             .ThenByDescending(name => GetResponse(view, name).Replayed)
             .FirstOrDefault();

@@ -28,9 +28,6 @@ public sealed record DcsState
     /// <summary>When this node first yielded to an equal candidate in this election; null if it has not.</summary>
     public Instant? YieldingSince { get; internal init; }
 
-    /// <summary>Like <see cref="YieldingSince"/>, for a candidate with a preferred site or a higher priority.</summary>
-    public Instant? YieldingToPreferredSince { get; private init; }
-
     /// <summary>
     /// Whether this node has seen an initialized cluster in the DCS or has been the leader. If so, the checks for a
     /// node that joins a cluster are skipped.
@@ -102,12 +99,6 @@ public sealed record DcsState
 
     internal DcsState WithYield(Instant at) => this with { YieldingSince = YieldingSince ?? at };
 
-    internal DcsState WithYieldToPreferred(Instant at) =>
-        this with
-        {
-            YieldingToPreferredSince = YieldingToPreferredSince ?? at,
-        };
-
     internal DcsState WithLockRefused(Instant at) => this with { RefusedUntil = Instant.Max(RefusedUntil, at) };
 
     internal DcsState WithMemberWrite(bool isWritten, Instant at) =>
@@ -150,7 +141,6 @@ public sealed record DcsState
             LastWithLeader = cluster,
             Loss = null,
             YieldingSince = null,
-            YieldingToPreferredSince = null,
         };
 
     /// <summary>

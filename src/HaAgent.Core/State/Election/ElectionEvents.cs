@@ -16,6 +16,3 @@ public sealed record PeerPollEnded : NodeEvent;
 
 /// <summary>This node could have tried to acquire the lock, but has yielded to an equal candidate.</summary>
 public sealed record YieldedToCandidate(Instant At) : NodeEvent;
-
-/// <summary>This node has yielded to a candidate with equal WAL and a preferred site or a higher priority.</summary>
-public sealed record YieldedToPreferredCandidate(Instant At) : NodeEvent;
