@@ -1,7 +1,4 @@
 using HaAgent.Core.Reasons;
-using HaAgent.Core.State.Lease;
-using HaAgent.Core.State.Repair;
-using HaAgent.Model.Settings;
 
 namespace HaAgent.Core.Node;
 
@@ -12,23 +9,22 @@ namespace HaAgent.Core.Node;
 internal static class Disqualification
 {
     /// <summary>Returns the reason, or null if there is none.</summary>
-    public static Reason? Find(NodeView view) => Find(view.State, view.Settings, view.Guard);
-
-    /// <inheritdoc cref="Find(NodeView)"/>
-    public static Reason? Find(NodeState state, HaSettings settings, GuardReading guard) =>
-        FindAll(state, settings, guard).FirstOrNull();
+    public static Reason? Find(NodeView view) => FindAll(view).FirstOrNull();
 
     /// <summary>Returns every reason, the most important first.</summary>
-    public static IEnumerable<Reason> FindAll(NodeState state, HaSettings settings, GuardReading guard)
+    public static IEnumerable<Reason> FindAll(NodeView view)
     {
         // A node with any other reason also publishes the nofailover tag, which must not hide the real reason.
-        var reasons = FindReasonsBesidesTag(state, settings, guard);
-        return settings.Tags.NoFailover ? reasons.DefaultIfEmpty(ReasonId.NoFailoverTag) : reasons;
+        var reasons = FindReasonsBesidesTag(view);
+        return view.Settings.Tags.NoFailover ? reasons.DefaultIfEmpty(ReasonId.NoFailoverTag) : reasons;
     }
 
-    private static IEnumerable<Reason> FindReasonsBesidesTag(NodeState state, HaSettings settings, GuardReading guard)
+    private static IEnumerable<Reason> FindReasonsBesidesTag(NodeView view)
     {
-        if (state.Divergence.State is RewindState.Needed or RewindState.Failed)
+        var (state, settings) = (view.State, view.Settings);
+
+        // Without a primary to follow, diverged data may be all that is left, so a manual failover may promote it.
+        if (view.HasDiverged() && (view.HasOtherLeader() || settings.Standby is not null))
         {
             yield return ReasonId.RewindNeeded;
         }
@@ -45,7 +41,7 @@ internal static class Disqualification
             );
         }
 
-        if (settings.Standby is null && guard.WatchdogProblem is { } problem)
+        if (settings.Standby is null && view.Guard.WatchdogProblem is { } problem)
         {
             yield return new Reason(ReasonId.WatchdogUnusable, new Facts { Text = problem });
         }

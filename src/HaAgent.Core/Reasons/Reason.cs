@@ -250,6 +250,7 @@ public enum ReasonId
     WriteGatePollingMembers,
     WriteGateRequiresPromotion,
     DataBehind,
+    DataDiverged,
     DataUnverified,
     NewerTimelineKnown,
     PeerIsPrimary,

@@ -335,6 +335,8 @@ public static class ReasonText
                 $"restarting PostgreSQL to fetch the damaged WAL at {facts.LocalLsn} again from {facts.Node}",
             LeavingAbandonedTimeline =>
                 "restarting PostgreSQL, because it waits for a timeline that the cluster has abandoned",
+            DataDiverged =>
+                "refusing to become primary: the local timeline has diverged from the last leader's, and lacks its later commits",
             DataUnverified =>
                 "refusing to become primary: /sync names this node, but its data directory may have been replaced after /sync was written, and has not caught up with a primary",
             NewerTimelineKnown =>

@@ -178,7 +178,11 @@ internal static class ConditionText
                 $"{facts.Node} runs as primary",
                 "none"
             ),
-            ReasonId.RewindNeeded => ("timeline", "diverged from the leader's", "rewound or reinitialized"),
+            ReasonId.RewindNeeded or ReasonId.DataDiverged => (
+                "timeline",
+                "diverged from the leader's",
+                "rewound or reinitialized"
+            ),
             ReasonId.DataBehind => (
                 "restored or reverted data",
                 $"the WAL ends at {facts.LocalLsn} on timeline {facts.LocalTimeline}",

@@ -85,6 +85,8 @@ public sealed record LocalKnowledge(
                 )
                 // A short abstention ends before the leader's lease could expire.
                 .Where(found => found.Reason.Id != ReasonId.Abstaining)
+                // A diverged member adds the nofailover tag only while there is a leader.
+                .Where(found => found.Reason.Id != ReasonId.NoFailoverTag || !view.HasDiverged())
                 // The leader is assumed to be lost, so the signs that it runs do not count.
                 .Where(found =>
                     found.Rule.Method != ElectionRules.WaitForOtherWriters

@@ -199,6 +199,7 @@ internal static class Waits
             or TimelineBehind
             or DataBehind
             or WalDamaged
+            or DataDiverged
             or DataUnverified
             or NewerTimelineKnown
             or PeerHasMoreWal => MissingCommits,

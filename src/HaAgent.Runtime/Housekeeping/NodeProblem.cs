@@ -211,6 +211,13 @@ internal static class NodeProblem
 
     private static Finding? FindDataSafetyProblem(NodeView view)
     {
+        // A restored backup is in recovery during a bootstrap, but is no candidate in an election.
+        var isCandidate = view.IsReplica() && view.State.Procedure is not { CreatesCluster: true };
+        if (isCandidate && view.IsLeaderless() && !view.IsPaused() && FindElectionBlocker(view) is { } blocker)
+        {
+            return blocker;
+        }
+
         if (view.State.Data.Record.HasNewerHistory || (view.HasDiverged() && view.HasNewerHistory()))
         {
             const string Cause =
@@ -219,9 +226,7 @@ internal static class NodeProblem
             return NoteBlockedCommits(view, AskOperator(view, NewerHistory, Cause, Waits.UnusableData, view.Self));
         }
 
-        // A restored backup is in recovery during a bootstrap, but is no candidate in an election.
-        var isCandidate = view.IsReplica() && view.State.Procedure is not { CreatesCluster: true };
-        return isCandidate && view.IsLeaderless() && !view.IsPaused() ? FindElectionBlocker(view) : null;
+        return null;
     }
 
     private static Finding AskOperator(

@@ -123,12 +123,12 @@ internal sealed class Cycle(
             loop.Faults.Run("the dynamic configuration", () => ApplyDynamicConfig(config));
         }
 
-        return new NodeView(
+        var view = new NodeView(
             dependencies.Identity.Name,
             Instant.Now(dependencies.Clock),
             dcs,
             dependencies.Postgres.Latest,
-            GetEffectiveSettings(dependencies.Settings.Current),
+            dependencies.Settings.Current,
             loop.Node.State,
             handlers.Jobs.Current,
             [
@@ -157,6 +157,7 @@ internal sealed class Cycle(
             CanPausePoolers = dependencies.Poolers is { CanPause: true },
             Utc = dependencies.Clock.GetUtcNow(),
         };
+        return WithEffectiveSettings(view);
     }
 
     public void OnJobEnded(JobEnded ended)
@@ -179,19 +180,20 @@ internal sealed class Cycle(
     /// this node's state. A node that cannot become leader publishes <c>nofailover</c>, so that other candidates do not
     /// wait for it.
     /// </summary>
-    private HaSettings GetEffectiveSettings(HaSettings settings)
+    private NodeView WithEffectiveSettings(NodeView view)
     {
-        settings = loop.Node.State.Dcs.ShortTiming.ApplyTo(settings);
-        settings = SyncRelease.GetPublishedSettings(settings, loop.Node.State);
-        settings = OperationSettings.Apply(settings, loop.Node.State, dependencies.Identity.Name);
-        return
-            !settings.Tags.NoFailover
-            && Disqualification.Find(loop.Node.State, settings, dependencies.Guard.Latest) is not null
-            ? settings with
-            {
-                Tags = settings.Tags.WithNoFailover(),
-            }
-            : settings;
+        var settings = view.State.Dcs.ShortTiming.ApplyTo(dependencies.Settings.Current);
+        settings = SyncRelease.GetPublishedSettings(settings, view.State);
+        settings = OperationSettings.Apply(settings, view.State, view.Self);
+        if (!settings.Tags.NoFailover && Disqualification.Find(view with { Settings = settings }) is not null)
+        {
+            settings = settings with { Tags = settings.Tags.WithNoFailover() };
+        }
+
+        return view with
+        {
+            Settings = settings,
+        };
     }
 
     /// <summary>
@@ -270,13 +272,7 @@ internal sealed class Cycle(
             loop.Node.Apply(new SlotsRetained(SlotPlanner.GetRetainedSlots(view)));
             loop.Node.Apply(new SlotUseObserved(view.State.Housekeeping.UnmanagedSlots.Observe(view)));
         });
-        view = _timing.Update(
-            view with
-            {
-                State = loop.Node.State,
-                Settings = GetEffectiveSettings(dependencies.Settings.Current),
-            }
-        );
+        view = _timing.Update(WithEffectiveSettings(view with { State = loop.Node.State }));
         loop.Faults.Run("the responses to requests", () => handlers.Requests.CompleteFinishedRequests(view));
         loop.Faults.Run("the callbacks", () => housekeepers.Callbacks.Update(view));
         loop.Faults.Run("the node record", () => housekeepers.NodeRecord.Update(view));

@@ -126,6 +126,37 @@ public class DivergenceRepairTests : ClusterTestBase
         Assert.Equal(503, await oldPrimary.Rest.CheckHealthAsync("/replica"));
     }
 
+    [Fact]
+    public async Task PromotesDivergedSurvivor_OnlyInAManualFailover()
+    {
+        var survivor = await StartAsync(
+            new ClusterOptions
+            {
+                Nodes = 2,
+                LoopWaitSeconds = 1,
+                DcsOverrides = new() { ["postgresql"] = new JsonObject { ["use_pg_rewind"] = false } },
+            }
+        );
+        var successor = await DivergeAsync(survivor);
+        await Cluster.WaitForLeaderAsync(successor, LongTimeout);
+        survivor.Start();
+        await Eventually.HoldsAsync("the former primary is listed as diverged", LongTimeout, async () =>
+            (string?)(await survivor.GetPublishedStatusAsync())["state"] == "diverged"
+        );
+        string[] failover = ["failover", "--candidate", survivor.Name, "--force"];
+        Assert.Equal(1, (await Cluster.Ctl.RunAsync(failover)).ExitCode);
+
+        await Cluster.KillHostAndRevokeLeaseAsync(successor);
+        await Eventually.HoldsAsync("why advises the failover", LongTimeout, async () =>
+            (await Cluster.Ctl.RunAsync(["why"])).Out.Contains($"--candidate {survivor.Name}", StringComparison.Ordinal)
+        );
+        Assert.Null(await Cluster.ReadDcsKeyAsync("leader"));
+
+        (await Cluster.Ctl.RunAsync(failover)).EnsureSuccess();
+        await Cluster.WaitForLeaderAsync(survivor, LongTimeout);
+        await survivor.QueryAsync("INSERT INTO private VALUES ('writable')");
+    }
+
     /// <summary>
     /// Creates a table that only <paramref name="oldPrimary"/> has, kills that node's host, and lets the other member
     /// take over.

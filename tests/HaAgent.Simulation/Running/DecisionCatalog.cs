@@ -171,7 +171,7 @@ internal static class DecisionCatalog
         .. Kinds<Decision.AcquireLock>(AcquiringAsPrimary),
         .. Kinds<Decision.ReleaseLock>(
             GuardUnavailable,
-            RewindNeeded,
+            DataDiverged,
             LockHeldDuringRepair,
             DirectoryReplacedWhileLeading,
             DirectoryDamaged,
@@ -205,7 +205,7 @@ internal static class DecisionCatalog
         .. Kinds<JobSpec.Stop>(DirectoryIncomplete, BootstrapFailed, HandoverStoppingImmediately),
         .. Kinds<Decision.ClearFailoverRequest>(RequestFromRollback),
         .. Kinds<Decision.ReleaseLock>(DataBehind, PrimaryStillAlive, LockFromRollback),
-        .. Kinds<Decision.Wait>(DataUnverified, NewerHistoryKept),
+        .. Kinds<Decision.Wait>(DataDiverged, DataUnverified, NewerHistoryKept),
         .. Kinds<Decision.WriteConfig>(ReplacingRolledBackConfig),
         .. Kinds<JobSpec.StartReplica>(WriteGateRequiresPromotion),
         .. Kinds<Decision.Fence>(PromotionStalled),

@@ -25,7 +25,7 @@ internal static class ElectionRules
         },
         new(
             "R52",
-            "Stay out of the election if the local data may be outdated, except in a manual failover.",
+            "Stay out of the election if the local data has diverged or may be outdated, except in a manual failover.",
             WaitIfDataIsOutdated
         )
         {

@@ -32,7 +32,7 @@ internal static class Eligibility
     /// <inheritdoc cref="CheckCandidacy"/>
     public static IEnumerable<Reason> FindCandidacyObstacles(NodeView view)
     {
-        foreach (var reason in Disqualification.FindAll(view.State, view.Settings, view.Guard))
+        foreach (var reason in Disqualification.FindAll(view))
         {
             yield return reason;
         }
@@ -121,9 +121,9 @@ internal static class Eligibility
     }
 
     /// <summary>
-    /// Checks that the local data has not been restored to an older state. Also fails if there is evidence of a
-    /// timeline that is newer than the local one and than every timeline recorded in the DCS. A standby cluster always
-    /// passes.
+    /// Checks that the local data has neither diverged nor been restored to an older state. Also fails if there is
+    /// evidence of a timeline that is newer than the local one and than every timeline recorded in the DCS. A standby
+    /// cluster always passes.
     /// </summary>
     public static Reason? CheckData(NodeView view) => FindDataObstacles(view).FirstOrNull();
 
@@ -153,6 +153,11 @@ internal static class Eligibility
         if (view.State.Data.Record.IsUnverified)
         {
             yield return ReasonId.DataUnverified;
+        }
+
+        if (view.HasDiverged())
+        {
+            yield return ReasonId.DataDiverged;
         }
 
         // This check comes last, because MustWithholdPosition takes it for the only obstacle if it is the first.

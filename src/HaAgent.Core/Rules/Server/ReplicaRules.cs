@@ -67,7 +67,7 @@ internal static class ReplicaRules
 
     private static Decision? KeepNewerHistory(NodeView view)
     {
-        if (!view.HasDiverged() || !view.HasNewerHistory())
+        if (!view.HasOtherLeader() || !view.HasDiverged() || !view.HasNewerHistory())
         {
             return null;
         }

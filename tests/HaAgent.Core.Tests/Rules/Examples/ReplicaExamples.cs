@@ -221,9 +221,22 @@ internal static class ReplicaExamples
         ),
         Expect<Decision.Wait>(ReasonId.Following, "A replica follows its leader", Given.Replica()),
         Expect<Decision.Wait>(
-            ReasonId.RewindNeeded,
+            ReasonId.DataDiverged,
             "There is no leader, and this replica has diverged",
-            Given.Replica().WithLeaderLost().WithState(s => s.With(new() { Rewind = RewindState.Needed }))
+            ReplicaWithRewindState(RewindState.Needed).WithLeaderLost()
+        ),
+        Expect<Decision.AcquireLock>(
+            ReasonId.AcquiringAsRequestedCandidate,
+            "There is no leader, and a manual failover names this replica, which pg_rewind could not repair",
+            ReplicaWithRewindState(RewindState.Failed)
+                .WithLeaderLost()
+                .WithUnreachablePeer("a")
+                .WithFailoverRequest("", "b")
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.DataDiverged,
+            "There is no leader, and a switchover names this replica, which has diverged",
+            ReplicaWithRewindState(RewindState.Needed).WithLeaderLost().WithFailoverRequest("a", "b")
         ),
         Expect<Decision.Wait>(
             ReasonId.NoFailoverTag,
