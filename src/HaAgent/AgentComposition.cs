@@ -387,7 +387,8 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         // A primary that was left with a short lease cannot wait long for an unreachable DCS server.
         var retryTimeout = (current.ShortTiming ?? current.Timing).RetryTimeout;
         var timing = new Timing(current.Ttl, current.LoopWait, retryTimeout);
-        var backend = _options.Dcs.WithRecordedMark(_nodeRecord.Read()?.Dcs ?? default);
+        var record = _nodeRecord.Read() ?? new();
+        var backend = _options.Dcs.WithRecordedMark(record.Dcs, record.PreviousDcs);
         return backend.Start(timing, Clock, new Random(_random.Next()), _log.CreateLogger("HaAgent.Dcs"));
     }
 

@@ -106,6 +106,13 @@ public sealed partial record NodeState
 
     private NodeState ApplyLeaseResult(LeaseRequestCompleted completed)
     {
+        // A renewal from before the rollback can succeed on a single server, whose snapshot has this node's key.
+        var mustReclaim = Leadership.ReclaimUntil is not null && Dcs.Rollback is { HasLostMajority: true };
+        if (mustReclaim && completed.Request == DcsRequest.Renewing)
+        {
+            return this with { Leadership = Leadership.WithPendingRequest(DcsRequest.None) };
+        }
+
         if (completed.Result.Outcome != LeaseOutcome.Held)
         {
             // An acquisition with an unknown outcome can succeed, and is then confirmed by a renewal.

@@ -49,6 +49,7 @@ public sealed partial record NodeState
             WasLeader = earlier?.WasLeader ?? Dcs.LastWithLeader?.LeaderName == self,
             WasAgentDown = rollback.WasAgentDown || earlier?.WasAgentDown == true,
             HasLostMajority = rollback.HasLostMajority || earlier?.HasLostMajority == true,
+            HasRegainedMajority = rollback.HasRegainedMajority || earlier?.HasRegainedMajority == true,
             StaleConfigVersion = rollback.StaleConfigVersion ?? earlier?.StaleConfigVersion,
             StaleFailoverVersion = rollback.StaleFailoverVersion ?? earlier?.StaleFailoverVersion,
         };

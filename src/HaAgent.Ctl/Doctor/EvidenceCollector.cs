@@ -31,12 +31,10 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
         _ = context.Api; // Invalid TLS settings must end the command before any request is in progress.
         var (cluster, error) = await TryReadAsync();
         var dcsCheck = CheckDcsAsync();
-        if (cluster is { Members.IsEmpty: true, Initialize: null, Config: null, Leader: null })
+        if (cluster is not null && !NameResolver.Exists(cluster))
         {
             error = (await dcsCheck).FirstOrDefault(IsSplit)?.Evidence
-                ?? throw new CtlException(
-                    $"The cluster {scope} does not exist in {context.Dcs.Name}. Check its name and the namespace."
-                );
+                ?? throw new CtlException(NameResolver.DescribeMissing(context, scope));
             cluster = null;
         }
 

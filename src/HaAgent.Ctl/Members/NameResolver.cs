@@ -45,7 +45,7 @@ internal static class NameResolver
 
         if (!Exists(cluster))
         {
-            throw new CtlException(DescribeMissing(scope));
+            throw new CtlException(DescribeMissing(context, scope));
         }
 
         if (Array.Find(members, name => !HasMember(cluster, name)) is { } unknown)
@@ -67,18 +67,25 @@ internal static class NameResolver
     {
         if (!Exists(cluster))
         {
-            context.MarkFailed(DescribeMissing(name));
+            context.MarkFailed(DescribeMissing(context, name));
         }
     }
 
     public static bool HasMember(ClusterState cluster, string name) =>
         cluster.Leader?.Name.Value == name || cluster.Members.Any(member => member.Name.Value == name);
 
-    private static bool Exists(ClusterState cluster) =>
+    public static bool Exists(ClusterState cluster) =>
         cluster is not { Initialize: null, Config: null, Leader: null, Members.IsEmpty: true };
 
-    private static string DescribeMissing(string name) =>
-        $"The DCS has no cluster {name}. Check the name and the namespace setting.";
+    /// <summary>Returns the error message for a cluster that has no keys in the DCS.</summary>
+    public static string DescribeMissing(CtlContext context, string name)
+    {
+        var message = $"The DCS has no cluster {name}. Check the name and the namespace setting.";
+        var mayBeReplaced = name == context.Settings.Scope && context.GetDcs(name).Name == "etcd";
+        return mayBeReplaced
+            ? $"{message}\nIf a single, empty server has replaced etcd, list only that server in etcd3.hosts, and restart the agents. If the other hosts are lost, run: haagentctl recover --lost ADDRESS"
+            : message;
+    }
 
     private static async Task<ClusterState?> FindClusterAsync(CtlContext context, string name)
     {

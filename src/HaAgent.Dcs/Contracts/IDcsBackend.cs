@@ -20,7 +20,8 @@ public interface IDcsBackend
 
     /// <summary>Returns the backend for a node that has read the DCS before this agent started.</summary>
     /// <param name="mark">The mark from the node record; the default value if there is none.</param>
-    IDcsBackend WithRecordedMark(DcsMark mark) => this;
+    /// <param name="previousClusterId">The ID of the DCS that the node has used before that one; 0 if none.</param>
+    IDcsBackend WithRecordedMark(DcsMark mark, ulong previousClusterId) => this;
 
     /// <summary>Waits for the lookups of the configured hosts, for a command that does not retry for long.</summary>
     Task ResolveHostsAsync(CancellationToken cancellationToken);

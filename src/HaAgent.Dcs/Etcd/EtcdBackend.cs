@@ -21,7 +21,8 @@ internal sealed class EtcdBackend(EtcdOptions options) : IDcsBackend
     public IAgentDcs Start(Timing timing, TimeProvider clock, Random random, ILogger log) =>
         new EtcdDcs(options, new(options, CacheTiming.From(timing), clock, random, log));
 
-    public IDcsBackend WithRecordedMark(DcsMark mark) => new EtcdBackend(options with { RecordedMark = mark });
+    public IDcsBackend WithRecordedMark(DcsMark mark, ulong previousClusterId) =>
+        new EtcdBackend(options with { RecordedMark = mark, PreviousClusterId = previousClusterId });
 
     public Task ResolveHostsAsync(CancellationToken cancellationToken) =>
         Task.WhenAll(options.Endpoints.Select(url => HostResolver.Shared.PrepareAsync(url, cancellationToken)));

@@ -322,7 +322,11 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs, IDcsTakeover
     )
     {
         using var ownWrite = Cache.BeginOwnWrite(DcsKeys.GetName(record), value);
-        return UpdateCache(DcsKeys.GetName(record), await _client.WriteKeyAsync(record, value, expected, call, tenure));
+        var write = await _client.WriteKeyAsync(record, value, expected, call, tenure);
+
+        // The leader must not act on a write to a restored etcd before it has seen the rollback.
+        var isRollbackUnseen = tenure is not null && Cache.State.Epoch != _connection.TermTracker.Epoch;
+        return isRollbackUnseen ? WriteOutcome.Unknown : UpdateCache(DcsKeys.GetName(record), write);
     }
 
     private WriteOutcome UpdateCache(string name, EtcdWriteResult write)

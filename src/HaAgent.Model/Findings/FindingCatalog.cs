@@ -93,6 +93,7 @@ public static class FindingCatalog
     public static readonly FindingKind DcsConnection = Add("dcs_connection", Failover);
     public static readonly FindingKind DcsDenied = Add("dcs_denied", Failover);
     public static readonly FindingKind DcsSplit = Add("dcs_split", Failover, Shared | Risk);
+    public static readonly FindingKind DcsReplaced = Add("dcs_replaced", Failover, Shared | Risk);
     public static readonly FindingKind DcsAlarm = Add("dcs_alarm", Failover, Shared);
     public static readonly FindingKind DcsQuota = Add("dcs_quota", Failover, Shared);
     public static readonly FindingKind DcsServerDown = Add("dcs_server_down", Failover, Shared);

@@ -64,6 +64,7 @@ internal static class NodeProblem
                 ?? FindPauseProblem(view),
             FindSyncProblem(view),
             FindCascadeCycle(view),
+            FindSubstituteDcs(view),
             FindUnusedSlots(view, commands),
             FindLogicalSlotProblem(view),
             .. FindAgentProblems(view, commands),
@@ -207,6 +208,20 @@ internal static class NodeProblem
                 .Warning(cause, "Correct it.", commands.EditConfig())
                 .WithDetail(setting.Message);
         }
+    }
+
+    private static Finding? FindSubstituteDcs(NodeView view)
+    {
+        // After a recovery, the former etcd is marked as abandoned if it returns.
+        var record = view.State.Data.Record;
+        var isRecovered = record.AbandonedDcs != 0 && record.AbandonedDcs == record.PreviousDcs;
+        return view.State.Dcs.UsesSubstituteServer && !isRecovered
+            ? DcsReplaced.Critical(
+                "a single etcd server has replaced several, whose agents may have another primary",
+                "Make sure that the other etcd servers are stopped. Then add them to this one as new, empty members.",
+                command: null
+            )
+            : null;
     }
 
     private static Finding? FindDataSafetyProblem(NodeView view)

@@ -91,6 +91,18 @@ internal sealed class EtcdTestAgent : IAsyncDisposable
         return new(new EtcdDcs(options, connection), connection);
     }
 
+    /// <summary>Starts an agent whose node record has these cluster IDs.</summary>
+    public static EtcdTestAgent StartWithRecord(string name, string hosts, ulong clusterId, ulong previousId = 0)
+    {
+        var options = EtcdOptions.Read(new JsonObject { ["hosts"] = hosts }, "batman", "service", name) with
+        {
+            RecordedMark = new(clusterId, DcsVersion.Absent),
+            PreviousClusterId = previousId,
+        };
+        var connection = new EtcdConnection(options, GenerousTiming, TimeProvider.System, new(7), NullLogger.Instance);
+        return new(new EtcdDcs(options, connection), connection);
+    }
+
     /// <summary>Starts an agent and waits for its first successful read.</summary>
     public static async Task<EtcdTestAgent> StartReadyAsync(
         string name,

@@ -91,6 +91,7 @@ public class SeparateEtcdTests : DoctorTestBase
         Assert.False(await B.IsWritableAsync());
         await WaitForLogAsync(B, "only one of its servers is left");
         Assert.DoesNotContain("b would", (await Cluster.Ctl.RunAsync(["doctor"])).Out, StringComparison.Ordinal);
+        await WaitForAdviceAsync("failover batman --candidate b");
 
         (await Cluster.Ctl.RunAsync(["failover", "--candidate", "b", "--force"])).EnsureSuccess();
         await Cluster.WaitForLeaderAsync(B, LongTimeout);
@@ -123,6 +124,46 @@ public class SeparateEtcdTests : DoctorTestBase
         await WaitForSyncStandbysAsync(1);
         Assert.Equal(pid, leader.FindPostmasterPid());
         await AssertWritableAsync(leader.Name);
+    }
+
+    [Fact]
+    public async Task RefusesEmptyServer_ButUsesRestoredOne()
+    {
+        await StartAsync(
+            Options with
+            {
+                DcsMembers = 3,
+                DcsOverrides = new() { ["synchronous_mode"] = true },
+            }
+        );
+        await WaitForSyncStandbysAsync(1);
+        using var directory = TempDirectory.Create("snapshot");
+        var snapshot = Path.Combine(directory.Path, "snapshot");
+        await Cluster.Etcd.SaveSnapshotAsync(snapshot);
+        await Cluster.Etcd.KillAllAsync();
+
+        await Cluster.Etcd.Members[0].RestartAloneAsync();
+        await WaitForLogAsync(A, "has become an etcd cluster of its own");
+        await WaitForAdviceAsync("haagentctl recover");
+        Assert.Empty(await Cluster.Etcd.ReadAllAsync("/"));
+
+        await Cluster.Etcd.Members[0].RestartAloneAsync(snapshot);
+        await WaitForLogAsync(A, "has repaired the DCS");
+        await AssertWritableAsync((await Cluster.WaitForLeaderAsync(LongTimeout)).Name);
+        await WaitForProblemsAsync("critical dcs_replaced");
+    }
+
+    /// <summary>Waits until both <c>why</c> and <c>doctor</c> print the command.</summary>
+    private async Task WaitForAdviceAsync(string command)
+    {
+        foreach (var verb in new[] { "why", "doctor" })
+        {
+            await Eventually.HoldsAsync($"{verb} prints {command}", LongTimeout, async () =>
+            {
+                var result = await Cluster.Ctl.RunAsync([verb]);
+                return (result.Out + result.Err).Contains(command, StringComparison.Ordinal);
+            });
+        }
     }
 
     private static void Start(TestNode node, string hosts)

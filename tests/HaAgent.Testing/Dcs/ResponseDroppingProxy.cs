@@ -8,7 +8,7 @@ namespace HaAgent.Testing.Dcs;
 public sealed class ResponseDroppingProxy : IAsyncDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
-    private readonly int _targetPort;
+    private readonly int[] _targetPorts;
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentBag<Task> _relays = [];
     private readonly ConcurrentDictionary<Socket, bool> _sockets = new();
@@ -16,10 +16,12 @@ public sealed class ResponseDroppingProxy : IAsyncDisposable
     private readonly ConcurrentDictionary<Socket, List<byte>> _withheld = new();
     private volatile bool _dropsResponses;
     private volatile bool _withholdsRequests;
+    private int _connectionCount;
 
-    public ResponseDroppingProxy(int targetPort)
+    /// <param name="targetPorts">Each new connection goes to the next one, as with a load balancer.</param>
+    public ResponseDroppingProxy(params int[] targetPorts)
     {
-        _targetPort = targetPort;
+        _targetPorts = targetPorts;
         _listener.Start();
         _accepting = AcceptAsync();
     }
@@ -56,7 +58,7 @@ public sealed class ResponseDroppingProxy : IAsyncDisposable
         foreach (var request in writes)
         {
             using var server = new Socket(SocketType.Stream, ProtocolType.Tcp);
-            await server.ConnectAsync(IPAddress.Loopback, _targetPort, _stop.Token);
+            await server.ConnectAsync(IPAddress.Loopback, NextTargetPort(), _stop.Token);
             await server.SendAsync(request, _stop.Token);
             await server.ReceiveAsync(new byte[1], _stop.Token);
         }
@@ -75,6 +77,8 @@ public sealed class ResponseDroppingProxy : IAsyncDisposable
         await Task.WhenAll(_relays);
         _stop.Dispose();
     }
+
+    private int NextTargetPort() => _targetPorts[Interlocked.Increment(ref _connectionCount) % _targetPorts.Length];
 
     private async Task AcceptAsync()
     {
@@ -100,7 +104,7 @@ public sealed class ResponseDroppingProxy : IAsyncDisposable
         _sockets[server] = true;
         try
         {
-            await server.ConnectAsync(IPAddress.Loopback, _targetPort, _stop.Token);
+            await server.ConnectAsync(IPAddress.Loopback, NextTargetPort(), _stop.Token);
             await Task.WhenAll(
                 CopyAsync(client, server, isResponse: false),
                 CopyAsync(server, client, isResponse: true)

@@ -128,12 +128,13 @@ public sealed class EtcdServer : DcsServer
     public void UseAnotherClusterToken() => _arguments[_arguments.IndexOf("--initial-cluster-token") + 1] += "-new";
 
     /// <summary>Replaces this member with an empty etcd that has no other members and a new cluster ID.</summary>
-    public async Task RestartAloneAsync()
+    /// <param name="snapshotFile">If not null, the new etcd is restored from this snapshot instead.</param>
+    public async Task RestartAloneAsync(string? snapshotFile = null)
     {
-        await WipeAsync();
         UseAnotherClusterToken();
         var peerUrl = _arguments[_arguments.IndexOf("--initial-advertise-peer-urls") + 1];
         _arguments[_arguments.IndexOf("--initial-cluster") + 1] = $"{Name}={peerUrl}";
+        await (snapshotFile is null ? WipeAsync() : RestoreAsync(snapshotFile));
         Start();
         await WaitUntilHealthyAsync();
     }

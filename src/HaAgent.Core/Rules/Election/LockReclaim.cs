@@ -1,4 +1,5 @@
 using HaAgent.Core.Node;
+using HaAgent.Core.State.Election;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Rules.Election;
@@ -17,6 +18,25 @@ internal static class LockReclaim
         return mayStillReclaim && view.IsRunning() && isLatestLeader;
     }
 
+    /// <summary>
+    /// Returns whether this node may have been cut off together with a single DCS server, while the other servers let
+    /// its synchronous standby be elected. The response of any member ends the doubt, as it does in an election.
+    /// </summary>
+    public static bool MayBeCutOff(NodeView view)
+    {
+        var hasStandby = view.Settings.Sync.IsOn && !view.State.Data.Record.Sync.Voters.IsEmpty;
+        if (!hasStandby || view.State.Dcs.Rollback is not { HasLostMajority: true } rollback)
+        {
+            return false;
+        }
+
+        var others = Candidates.GetOthers(view);
+        var hasResponse = others
+            .Select(peer => Candidates.GetReading(view, peer.Name))
+            .Any(reading => reading?.Response is PeerResponse.Answered && reading.PolledAt >= rollback.NoticedAt);
+        return !others.IsEmpty && !hasResponse;
+    }
+
     /// <summary>Returns until when the primary might rely on a lease that the DCS has lost in a rollback.</summary>
     /// <returns>Null if there was no rollback, or if it was noticed at least one <c>ttl</c> ago.</returns>
     public static Instant? GetDeadline(NodeView view) =>
@@ -32,6 +52,12 @@ internal static class LockReclaim
         )
         {
             return false;
+        }
+
+        // A promotion under the single server gives this node the higher timeline, although it is the second primary.
+        if (view.State.Dcs.Rollback is { HasRegainedMajority: true })
+        {
+            return true;
         }
 
         var localTimeline = Timeline.Max(view.Timeline(), view.State.Divergence.LastPrimaryTimeline);

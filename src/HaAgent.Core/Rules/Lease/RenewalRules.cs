@@ -93,6 +93,14 @@ internal static class RenewalRules
             return null;
         }
 
+        if (LockReclaim.MayBeCutOff(view))
+        {
+            var others = Candidates.GetOthers(view);
+            return Candidates.IsRecheckDue(view, others)
+                ? new PollPeers(others, Candidates.PollTimeout, ReasonId.PollingPeers)
+                : new Wait(ReasonId.WaitingForPeers, view.At + Candidates.RecheckInterval);
+        }
+
         return view.IsRenewalDue()
             ? new ReclaimLock(view.Cluster?.Leader?.Version ?? DcsVersion.Absent, ReasonId.ReclaimingLock)
             : new Wait(ReasonId.ReclaimingLock, view.State.Leadership.RenewAt);

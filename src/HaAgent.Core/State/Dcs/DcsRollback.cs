@@ -27,6 +27,9 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
     /// <summary>Whether only one of the DCS's servers is left. This node may have been cut off with that one.</summary>
     public bool HasLostMajority { get; init; }
 
+    /// <summary>Whether several servers have replaced a single one. They may have had a leader all along.</summary>
+    public bool HasRegainedMajority { get; init; }
+
     /// <summary>Whether this node is assumed to have seen the last changes before the rollback.</summary>
     internal bool HasSeenLastChanges => !WasAgentDown && !HasLostMajority;
 
@@ -60,9 +63,8 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
             current.Config is { } config
             && config.Json != previous.Config?.Json
             && config.Version.IsOlderThan(previous.ConfigVersion);
-        return Create(current, at, evidence) with
+        return Create(previous.Mark, current, at, evidence) with
         {
-            HasLostMajority = MayBeForced(previous.Mark, current.Mark),
             StaleConfigVersion = isConfigOlder ? current.ConfigVersion : null,
             StaleFailoverVersion =
                 current.Failover.IsPresent && current.Failover != previous.Failover ? current.Failover.Version : null,
@@ -96,7 +98,7 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
             return null;
         }
 
-        return Create(current, at, evidence) with
+        return Create(mark, current, at, evidence) with
         {
             WasAgentDown = true,
             StaleConfigVersion = isConfigOlder ? current.ConfigVersion : null,
@@ -114,9 +116,12 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
         && cluster.Failover.Version != StaleFailoverVersion
         && cluster.Sync.Version != StaleSyncVersion;
 
-    private static DcsRollback Create(ClusterState current, Instant at, string evidence) =>
+    private static DcsRollback Create(DcsMark previous, ClusterState current, Instant at, string evidence) =>
         new(at, evidence)
         {
+            HasLostMajority =
+                MayBeForced(previous, current.Mark) || (previous.Voters?.Count > 1 && current.Mark.Voters?.Count == 1),
+            HasRegainedMajority = previous.Voters?.Count == 1 && current.Mark.Voters?.Count > 1,
             LeaderVersions = (current.Leader?.Version, current.LeaderMember?.KeyVersion),
             StaleSyncVersion = current.Sync.IsActive ? current.Sync.Version : null,
         };

@@ -55,6 +55,9 @@ public sealed record DcsState
     /// <summary>Whether a DCS rollback was detected since this agent started.</summary>
     public bool HasRolledBack { get; internal init; }
 
+    /// <summary>Whether this agent has seen one DCS server replace several, and no server has joined it.</summary>
+    public bool UsesSubstituteServer { get; private init; }
+
     /// <summary>The state that determines whether timing settings below Patroni's minimums are allowed.</summary>
     public ShortTimingState ShortTiming { get; internal init; } = ShortTimingState.Unknown;
 
@@ -77,6 +80,8 @@ public sealed record DcsState
             Last = cluster,
             Rollback = rollback,
             HasRolledBack = HasRolledBack || rollback is not null,
+            UsesSubstituteServer =
+                (UsesSubstituteServer || rollback is { HasLostMajority: true }) && cluster.Mark.Voters?.Count == 1,
         };
 
     /// <summary>Records when keys have changed. Call it before <see cref="WithSnapshot"/>.</summary>

@@ -106,6 +106,12 @@ internal sealed class EtcdWatchSession(
                 return reply.Status;
             }
 
+            // The watch may have reconnected through a load balancer. Only a read can move the agent to another etcd.
+            if (response.Header is { ClusterId: not 0 and var id } && id != connection.TermTracker.ClusterId)
+            {
+                return ClusterReplacedStatus;
+            }
+
             var sessionTerm = new KnownTerm(epoch, Term: 0);
             if (
                 connection.TermTracker.CheckHeader(response.Header, sessionTerm, isLinearizableRead: false) is

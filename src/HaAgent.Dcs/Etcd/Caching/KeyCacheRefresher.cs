@@ -30,7 +30,7 @@ internal sealed record PrefixReadResult(ImmutableArray<StoredKey> Keys, Response
 internal sealed class KeyCacheRefresher(EtcdConnection connection, KeyCache cache, DcsKeys keys)
 {
     private long _missedChangeTicks;
-    private ulong _termOfVoters;
+    private volatile VotersKey? _votersKey;
 
     public KeyCache Cache => cache;
 
@@ -63,6 +63,7 @@ internal sealed class KeyCacheRefresher(EtcdConnection connection, KeyCache cach
             return GrpcStatus.Unconfirmed("etcd was replaced or restored after the read");
         }
 
+        connection.Replacement.RecordRead(range);
         ImmutableArray<StoredKey> stored = [.. range.Kvs.Select(key => EtcdRequests.ToStoredKey(key, keys.Prefix))];
         var read = new PrefixReadResult(stored, range.Header);
         if (cached.IsNewerThan(read.Header.Revision, read.Find))
@@ -90,7 +91,8 @@ internal sealed class KeyCacheRefresher(EtcdConnection connection, KeyCache cach
     /// <returns>The error if the server has not responded. One that withholds the list remains usable.</returns>
     private async Task<GrpcStatus?> RefreshVotersAsync(ResponseHeader read, EtcdAttempt attempt)
     {
-        if (read.RaftTerm == Volatile.Read(ref _termOfVoters))
+        var key = new VotersKey(connection.TermTracker.Epoch, read.RaftTerm);
+        if (key == _votersKey)
         {
             return null;
         }
@@ -98,9 +100,12 @@ internal sealed class KeyCacheRefresher(EtcdConnection connection, KeyCache cach
         var reply = await connection.ListMembersAsync(attempt);
         if (reply.IsOk)
         {
-            Volatile.Write(ref _termOfVoters, read.RaftTerm);
+            _votersKey = key;
         }
 
         return reply.Status.Origin == GrpcOrigin.Server ? null : reply.Status;
     }
+
+    /// <summary>A restored etcd can be in the same Raft term as the one before it.</summary>
+    private sealed record VotersKey(long Epoch, ulong Term);
 }

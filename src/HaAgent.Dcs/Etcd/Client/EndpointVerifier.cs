@@ -71,12 +71,8 @@ internal sealed class EndpointVerifier(EtcdConnection connection, DcsMark record
             return null;
         }
 
-        var reply = await channel.UnaryAsync(
-            EtcdMethods.Range,
-            EtcdRequests.Read(InitializePath),
-            new GrpcCallOptions(attempt.Call.Deadline - connection.Now, connection.Login.Token),
-            attempt.Call.Cancellation
-        );
+        var request = EtcdRequests.Read(InitializePath);
+        var reply = await connection.SendUncheckedAsync(EtcdMethods.Range, request, attempt, channel);
         if (reply.Message is not { } read)
         {
             return reply.Status;
@@ -87,34 +83,9 @@ internal sealed class EndpointVerifier(EtcdConnection connection, DcsMark record
             : GrpcStatus.SeparateCluster("the address lacks the keys of the etcd that was in use");
     }
 
-    /// <summary>Checks an endpoint that has responded with another cluster ID than the etcd in use.</summary>
-    /// <returns>Null if it may be the successor of that etcd; otherwise the reason to reject the response.</returns>
-    public async Task<GrpcStatus?> CheckOtherClusterAsync(EtcdAttempt attempt, IGrpcChannel channel)
-    {
-        if (attempt.Endpoint.IsUnverified)
-        {
-            return GrpcStatus.SeparateCluster("the reloaded address belongs to another etcd cluster");
-        }
-
-        if (connection.Voters is not { Count: > 1 })
-        {
-            return null;
-        }
-
-        var options = new GrpcCallOptions(attempt.Call.Deadline - connection.Now, connection.Login.Token);
-        var reply = await channel.UnaryAsync(EtcdMethods.MemberList, new(), options, attempt.Call.Cancellation);
-        if (reply.Message is not { } list)
-        {
-            return reply.Status.Origin == GrpcOrigin.Server ? null : reply.Status;
-        }
-
-        // One member may have been reinstalled while the others still have a quorum.
-        return list.Members.Count == 1
-            ? GrpcStatus.SeparateCluster(
-                "this server has become an etcd cluster of its own; if the others are lost, see docs/operate/lost-quorum.md"
-            )
-            : null;
-    }
+    /// <summary>Returns whether a read of all keys has the same <c>/initialize</c> as the last accepted one.</summary>
+    public bool HasKnownCluster(RangeResponse read) =>
+        _initializeKey is { } known && read.Kvs.Any(key => key.Key == known.Key && key.Value == known.Value);
 
     /// <summary>
     /// Starts the comparisons that are due. They must precede a switch, when the former endpoint no longer responds.
@@ -136,9 +107,19 @@ internal sealed class EndpointVerifier(EtcdConnection connection, DcsMark record
 
         if (_hasSeenCluster && _comparing.IsCompleted)
         {
-            var due = others.Where(other => connection.Now >= other.NextComparisonAt);
-            _comparing = Task.WhenAll(due.Select(other => CompareAsync(inUse, other, cancellationToken)));
+            _comparing = CompareDueAsync(inUse, others, cancellationToken);
         }
+    }
+
+    private async Task CompareDueAsync(
+        EtcdEndpoint inUse,
+        IEnumerable<EtcdEndpoint> others,
+        CancellationToken cancellationToken
+    )
+    {
+        await connection.Replacement.ReturnToReplacedEtcdAsync(inUse);
+        var due = others.Where(other => !connection.Replacement.IsLeaving && connection.Now >= other.NextComparisonAt);
+        await Task.WhenAll(due.Select(other => CompareAsync(inUse, other, cancellationToken)));
     }
 
     /// <remarks>The search outlasts the attempt, which may have too little time left to reach any address.</remarks>

@@ -3,6 +3,7 @@ using HaAgent.Dcs.Etcd.Endpoints;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Transport;
+using HaAgent.Model.Cluster;
 
 namespace HaAgent.Dcs.Etcd.Client;
 
@@ -37,6 +38,31 @@ internal sealed class EtcdComparison(EtcdConnection connection, DcsCall call)
     {
         using var server = new Server(connection, address, call);
         return await server.CallAsync(EtcdMethods.MemberList, new()) is { Members.Count: > 1 };
+    }
+
+    /// <summary>Returns whether a new connection reaches that cluster, and the cluster completes a read.</summary>
+    public async Task<bool> HasQuorumAsync(Uri address, ulong clusterId, int minMembers)
+    {
+        using var server = new Server(connection, address, call);
+        var list = await server.CallAsync(EtcdMethods.MemberList, new());
+        if (list?.Header?.ClusterId != clusterId || list.Members.Count < minMembers)
+        {
+            return false;
+        }
+
+        // A read that has waited for an election fails when the election ends.
+        var read = EtcdRequests.Read(connection.Keys.LeaderPath);
+        return await server.CallAsync(EtcdMethods.Range, read) is not null
+            || await server.CallAsync(EtcdMethods.Range, read) is not null;
+    }
+
+    /// <summary>Returns whether the address has <c>/initialize</c>, and is separate from the reference.</summary>
+    public async Task<bool> IsSeparateCopyAsync(Uri reference, Uri address)
+    {
+        using var server = new Server(connection, address, call);
+        var read = EtcdRequests.Read(connection.Keys.GetPath(DcsRecord.Initialize));
+        return await server.CallAsync(EtcdMethods.Range, read) is { Kvs.Count: > 0 }
+            && await CompareAsync(reference, address) == EtcdRelation.Separate;
     }
 
     public async Task<EtcdRelation> CompareAsync(Uri reference, Uri address)

@@ -71,6 +71,7 @@ internal sealed class EtcdConnection : DcsConnection
         OpenChannel = connect ?? Connect;
         Endpoints = new EtcdEndpoints(options.Endpoints, OpenChannel, random);
         Verifier = new EndpointVerifier(this, options.RecordedMark);
+        Replacement = new ReplacementVerifier(this, options.RecordedMark.ClusterId, options.PreviousClusterId);
         if (options.Endpoints[0].Scheme == EtcdOptions.SrvScheme)
         {
             var discovery = new SrvDiscovery(options, new SrvResolver(options.NameServers), clock);
@@ -81,6 +82,7 @@ internal sealed class EtcdConnection : DcsConnection
     public EtcdEndpoints Endpoints { get; }
     public RaftTermTracker TermTracker { get; } = new();
     public EndpointVerifier Verifier { get; }
+    public ReplacementVerifier Replacement { get; }
     public DcsKeys Keys => _options.Keys;
 
     /// <summary>Creates a channel to an address. The caller owns it.</summary>
@@ -368,10 +370,14 @@ internal sealed class EtcdConnection : DcsConnection
             return reply;
         }
 
-        // The other agents may still use the former cluster, and would elect a second leader there.
-        var isOtherCluster = TermTracker.IsOtherCluster(method.GetHeader(response));
-        if (isOtherCluster && await Verifier.CheckOtherClusterAsync(attempt, channel) is { } objection)
+        var clusterId = method.GetHeader(response)?.ClusterId ?? 0;
+        if (await Replacement.CheckAsync(clusterId, attempt, channel) is { } objection)
         {
+            if (NeedsNewConnection(objection, allowedTime, isOptional: false))
+            {
+                attempt.Endpoint.DropChannel(channel);
+            }
+
             return objection.WithEndpoint(attempt.Endpoint);
         }
 
@@ -390,6 +396,17 @@ internal sealed class EtcdConnection : DcsConnection
 
         return reply;
     }
+
+    /// <summary>Sends a request that is needed to verify a server, so its response is not verified.</summary>
+    public Task<GrpcReply<TResponse>> SendUncheckedAsync<TRequest, TResponse>(
+        GrpcMethod<TRequest, TResponse> method,
+        TRequest request,
+        EtcdAttempt attempt,
+        IGrpcChannel channel
+    )
+        where TRequest : class
+        where TResponse : class =>
+        channel.UnaryAsync(method, request, new(attempt.Call.Deadline - Now, Login.Token), attempt.Call.Cancellation);
 
     /// <summary>Opens a watch.</summary>
     public async Task<GrpcReply<IWatchStream>> WatchAsync(WatchRequest request, EtcdAttempt attempt)
@@ -485,6 +502,7 @@ internal sealed class EtcdConnection : DcsConnection
             GrpcOrigin.Deadline or GrpcOrigin.Transport => IsEndpointFault(status, allowedTime),
 
             // Behind a load balancer, only a new connection can reach another member.
+            GrpcOrigin.SeparateCluster => true,
             GrpcOrigin.Server when !isOptional => !DiscoversMembers
                 && EtcdErrors.Classify(status) == EtcdStatusKind.RetryOtherEndpoint
                 && !EtcdErrors.IsLeaderChange(status),

@@ -39,6 +39,9 @@ public sealed record EtcdOptions
     /// <summary>The etcd that this node has used before the agent started; the default value if none.</summary>
     internal DcsMark RecordedMark { get; init; }
 
+    /// <summary>The cluster ID of the etcd that this node has used before the recorded one; 0 if none.</summary>
+    internal ulong PreviousClusterId { get; init; }
+
     /// <summary>The name of the configuration section, for error messages.</summary>
     public string SectionName { get; init; } = "etcd3";
 

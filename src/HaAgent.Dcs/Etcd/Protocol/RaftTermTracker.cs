@@ -46,14 +46,8 @@ internal sealed class RaftTermTracker
     /// <summary>The highest term seen in this epoch.</summary>
     public ulong Term => Known.Term;
 
-    /// <summary>Returns whether a response comes from another cluster than the earlier responses.</summary>
-    public bool IsOtherCluster(ResponseHeader? header)
-    {
-        lock (_lock)
-        {
-            return _clusterId != 0 && header?.ClusterId != _clusterId;
-        }
-    }
+    /// <summary>The cluster ID in the last accepted response; 0 before the first one.</summary>
+    public ulong ClusterId => Volatile.Read(ref _clusterId);
 
     /// <summary>
     /// Ends <paramref name="epoch"/> and starts the next one, because etcd has lost data. Does nothing if that epoch
@@ -96,8 +90,8 @@ internal sealed class RaftTermTracker
                 return GrpcStatus.Unconfirmed("etcd was replaced or restored while the request was in flight");
             }
 
-            var isRestoredOrReplaced =
-                IsOtherCluster(header) || (isLinearizableRead && header.RaftTerm < knownAtSend.Term);
+            var isOtherCluster = _clusterId != 0 && header.ClusterId != _clusterId;
+            var isRestoredOrReplaced = isOtherCluster || (isLinearizableRead && header.RaftTerm < knownAtSend.Term);
             if (!isRestoredOrReplaced && header.RaftTerm < _known.Term)
             {
                 return GrpcStatus.StaleMember(

@@ -68,6 +68,33 @@ public class DcsRollbackTests
     }
 
     [Fact]
+    public void SynchronousPrimaryReclaimsTheLockOnASingleServer_OnlyIfAMemberResponds()
+    {
+        var node = new ObservedNode(Given.Primary().WithSyncStandbys(0, "b"));
+        After(given => given.WithCluster(OnServers(7, "1,2,3")));
+        Assert.IsType<Decision.PollPeers>(After(given => given.WithCluster(OnServers(8, "4"))));
+
+        // A renewal that was already in flight succeeds, because the snapshot has this node's key.
+        var held = new LeaseResult(LeaseOutcome.Held, Given.Now, node.View.Settings.Ttl, "lease");
+        After(given =>
+            given.WithState(s => StateAfter.LeaseRequest(s, node.View.Settings, DcsRequest.Renewing, held, Given.Now))
+        );
+        Assert.False(node.View.HasLease());
+        Assert.IsType<Decision.Wait>(After(given => given.WithUnreachablePeer("b").WithUnreachablePeer("c")));
+        Assert.IsType<Decision.ReclaimLock>(After(given => given.WithPeer("c", 100)));
+
+        Decision After(Func<Given, Given> change) => node.Observe(change, seconds: 0).Decision;
+    }
+
+    [Fact]
+    public void PrimaryOfASingleServerIsFenced_WhenSeveralServersHaveAnotherLeader()
+    {
+        var node = new ObservedNode(Given.Primary()).WithDcs(OnServers(7, "4"));
+        node.Observe(given => given.WithCluster(OnServers(8, "1,2,3")).WithLeader("c"));
+        Assert.IsType<Decision.Fence>(node.Decision);
+    }
+
+    [Fact]
     public void PrimaryIsFenced_WhenOnlyTheLeaderKeyIsDeleted() =>
         Assert.IsType<Decision.Fence>(
             new ObservedNode(Given.Primary()).WithDcs(c => c with { Leader = null }).Decision
@@ -199,6 +226,9 @@ public class DcsRollbackTests
             Config = cluster.Config! with { Version = new(version) },
             ConfigVersion = new(version),
         };
+
+    private static Func<ClusterState, ClusterState> OnServers(ulong clusterId, string voters) =>
+        cluster => cluster with { Mark = cluster.Mark with { ClusterId = clusterId, Voters = new(voters, Term: 2) } };
 
     private static ClusterState Wiped(ClusterState cluster) =>
         ClusterState.Empty with
