@@ -596,7 +596,7 @@ public abstract class DcsContractTests
             var before = (await ReadFreshAsync(a)).Leader;
             Assert.Null(await b.FindAccessProblemAsync(TimeSpan.FromSeconds(10), Cancellation));
             Assert.Equal(before, (await ReadFreshAsync(a)).Leader);
-            Assert.Null(b.LoginError);
+            Assert.Null(b.ConfigurationError);
         });
 
     /// <summary>

@@ -51,7 +51,7 @@ internal sealed class ConsulDcs : CachingDcs, IAgentDcs
 
     public string LastFailure => _connection.LastError is { } error ? $"{_connection.Address}: {error}" : "";
 
-    public ConfigurationException? LoginError =>
+    public ConfigurationException? ConfigurationError =>
         _connection.LastError is { Kind: ConsulErrorKind.Denied } error && Latest is DcsReading.Unavailable
             ? new ConfigurationException($"{ConsulOptions.SectionName}: {error}.")
             : null;

@@ -24,6 +24,9 @@ public sealed record DcsSurvey(DcsAvailability Availability, ImmutableArray<DcsS
     /// <summary>A clause that names addresses of separate clusters; null if none are proven to be separate.</summary>
     public string? Split { get; init; }
 
+    /// <summary>An address that leads to a kind of proxy that the agent refuses; null if there is none.</summary>
+    public Uri? UnsupportedProxy { get; init; }
+
     /// <summary>Whether the DCS is a single server that is known only by loopback addresses.</summary>
     public bool IsLocalOnly { get; init; }
 

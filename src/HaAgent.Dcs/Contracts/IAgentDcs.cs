@@ -20,10 +20,10 @@ public interface IAgentDcs : IDcs, INameConflictDcs
     string LastFailure { get; }
 
     /// <summary>
-    /// The configuration error if the DCS has rejected the credentials, or requires credentials and none are
-    /// configured; otherwise null. A successful call clears it.
+    /// The error if the credentials are wrong or missing, or if an address leads to an unsupported proxy; otherwise
+    /// null. A successful call clears it.
     /// </summary>
-    ConfigurationException? LoginError { get; }
+    ConfigurationException? ConfigurationError { get; }
 
     /// <summary>The round-trip times of all requests since startup, except those that wait for a change.</summary>
     DelayHistogram RoundTrips { get; }

@@ -1,6 +1,7 @@
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Etcd.Survey;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
@@ -41,6 +42,11 @@ internal sealed class EtcdBackend(EtcdOptions options) : IDcsBackend
                     $"{options.SectionName}: {split}, so there could be two primaries. Join the servers into one cluster, or correct the addresses."
                 )
             );
+        }
+
+        if (survey.UnsupportedProxy is { } proxy)
+        {
+            errors = errors.Add(EtcdErrors.RefuseGrpcProxy(options.SectionName, proxy));
         }
 
         return new DcsCheckResult(errors) { IsLocalOnly = survey.IsLocalOnly };

@@ -70,7 +70,7 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs, IDcsTakeover
 
     public string LastFailure => _connection.LastFailure;
 
-    public ConfigurationException? LoginError => _connection.Login.Error;
+    public ConfigurationException? ConfigurationError => _connection.Login.Error ?? _connection.ProxyError;
 
     protected override ILeaderLock LeaderLock => _leaderLock;
 
@@ -89,7 +89,8 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs, IDcsTakeover
         );
         return reply.IsOk
             ? null
-            : LoginError?.Message ?? $"{_options.SectionName}: the cluster's keys are not accessible: {reply.Status}";
+            : ConfigurationError?.Message
+                ?? $"{_options.SectionName}: the cluster's keys are not accessible: {reply.Status}";
     }
 
     /// <summary>Checks whether the cluster has keys in etcd's v2 key space, which v3 clients cannot see.</summary>

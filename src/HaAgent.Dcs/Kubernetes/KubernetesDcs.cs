@@ -41,7 +41,7 @@ internal sealed class KubernetesDcs : CachingDcs, IAgentDcs, IDcsTakeover
         Connection.LastError is { } error ? $"{Connection.Server.Authority}: {error.Message}" : "";
 
     /// <summary>Always null, because tokens and permissions change while the agent waits.</summary>
-    public ConfigurationException? LoginError => null;
+    public ConfigurationException? ConfigurationError => null;
 
     public IJoinCheck JoinCheck => _joinCheck;
 

@@ -46,7 +46,7 @@ internal sealed class ZooKeeperDcs : CachingDcs, IAgentDcs
 
     public string LastFailure => _connection.LastError?.Message ?? "";
 
-    public ConfigurationException? LoginError =>
+    public ConfigurationException? ConfigurationError =>
         _connection.LastError is { IsPermanent: true } error && Latest is DcsReading.Unavailable
             ? new($"zookeeper: {error.Message}.")
             : null;

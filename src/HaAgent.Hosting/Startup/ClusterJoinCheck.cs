@@ -118,9 +118,9 @@ internal sealed class ClusterJoinCheck(
                 return null;
             }
 
-            if (dcs.LoginError is { } loginError)
+            if (dcs.ConfigurationError is { } error)
             {
-                throw loginError; // The credentials are wrong or missing, and no local server needs this agent.
+                throw error; // Waiting would not help, and no local server needs this agent.
             }
 
             var failure = dcs.LastFailure;

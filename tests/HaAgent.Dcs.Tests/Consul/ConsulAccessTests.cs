@@ -87,7 +87,7 @@ public sealed class ConsulAccessTests(SharedSecureConsul consul) : ConsulTestBas
         await a.WaitForLogAsync(expected);
 
         Assert.IsType<DcsReading.Unavailable>(a.Dcs.Latest);
-        Assert.Equal(setting == "token", a.Dcs.LoginError is not null);
+        Assert.Equal(setting == "token", a.Dcs.ConfigurationError is not null);
         Assert.Equal(0, a.CountMessages("-2222-"));
     }
 

@@ -104,10 +104,10 @@ public sealed class EtcdLoginTests : IAsyncLifetime
         // Change the password in etcd first, and then in the agent's configuration.
         await _etcd.ChangePasswordAsync(User, "newer secret");
         Assert.Equal(LeaseOutcome.Unknown, (await _agent.RenewAsync()).Outcome);
-        Assert.NotNull(_agent.Dcs.LoginError);
+        Assert.NotNull(_agent.Dcs.ConfigurationError);
         await ReloadAsync("newer secret");
         Assert.Equal(LeaseOutcome.Held, (await _agent.RenewAsync()).Outcome);
-        Assert.Null(_agent.Dcs.LoginError);
+        Assert.Null(_agent.Dcs.ConfigurationError);
     }
 
     [Fact]

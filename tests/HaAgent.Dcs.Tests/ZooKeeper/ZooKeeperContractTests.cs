@@ -36,7 +36,7 @@ public sealed class ZooKeeperContractTests(SharedZooKeeper servers)
             var other = StartAgent("b");
 
             Assert.IsType<DcsReading.Unavailable>(await other.ReadFreshAsync(Deadline, Cancellation));
-            Assert.Contains("zookeeper.auth_data", other.LoginError?.Message, StringComparison.Ordinal);
+            Assert.Contains("zookeeper.auth_data", other.ConfigurationError?.Message, StringComparison.Ordinal);
         });
 
     [Fact]

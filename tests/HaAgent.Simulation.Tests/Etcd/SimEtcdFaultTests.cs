@@ -259,7 +259,7 @@ public sealed class SimEtcdFaultTests
                     LeaseOutcome.Held,
                     (await dcs.RenewAsync(mayCreate: false, _fixture.Deadline, SimEtcdFixture.TestCancellation)).Outcome
                 );
-                Assert.Null(dcs.LoginError);
+                Assert.Null(dcs.ConfigurationError);
             },
             new() { ["username"] = "root", ["password"] = "secret" }
         );
@@ -279,7 +279,7 @@ public sealed class SimEtcdFaultTests
             Assert.IsType<DcsReading.Unavailable>(
                 await dcs.ReadAsync(_fixture.Deadline, SimEtcdFixture.TestCancellation)
             );
-            Assert.NotNull(dcs.LoginError);
+            Assert.NotNull(dcs.ConfigurationError);
         });
     }
 

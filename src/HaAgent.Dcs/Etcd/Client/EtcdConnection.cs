@@ -106,6 +106,9 @@ internal sealed class EtcdConnection : DcsConnection
     /// <summary>The etcd credentials and the current auth token.</summary>
     public EtcdLogin Login { get; }
 
+    /// <summary>The error if the last member list came from etcd's gRPC proxy; otherwise null.</summary>
+    public ConfigurationException? ProxyError { get; private set; }
+
     /// <summary>The error message of the last failed operation; empty if none has failed.</summary>
     public string LastFailure => _lastFailure;
 
@@ -243,12 +246,17 @@ internal sealed class EtcdConnection : DcsConnection
     public async Task<GrpcReply<MemberListResponse>> ListMembersAsync(EtcdAttempt attempt)
     {
         var reply = await CallAsync(EtcdMethods.MemberList, new MemberListRequest(), attempt);
+        if (EtcdErrors.IsFromGrpcProxy(reply.Message))
+        {
+            ProxyError = EtcdErrors.RefuseGrpcProxy(_options.SectionName, attempt.Endpoint.Address);
+            return GrpcStatus.TransportError(ProxyError.Message);
+        }
 
-        // etcd's gRPC proxy may list itself instead, without a header.
         if (reply.Message is { Header.RaftTerm: > 0 } list)
         {
             var ids = list.Members.Where(member => !member.IsLearner).Select(member => member.ID);
             Voters = DcsVoters.From(ids, (long)list.Header.RaftTerm);
+            ProxyError = null;
         }
 
         return reply;

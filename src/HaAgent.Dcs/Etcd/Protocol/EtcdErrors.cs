@@ -1,6 +1,8 @@
+using Etcdserverpb;
 using Grpc.Core;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Settings;
 
 namespace HaAgent.Dcs.Etcd.Protocol;
 
@@ -84,6 +86,18 @@ internal static class EtcdErrors
     /// </summary>
     public static bool MayBeRefusalOfOneMember(GrpcStatus status) =>
         IsRefusal(status) && !status.Message.Contains("database space exceeded", StringComparison.Ordinal);
+
+    /// <summary>Returns whether <c>etcd grpc-proxy</c> has listed itself, which it does without a header.</summary>
+    public static bool IsFromGrpcProxy(MemberListResponse? list) => list is { Header: null };
+
+    /// <remarks>
+    /// The proxy renews leases on its own stream, and can answer a keepalive with the response to an earlier one. The
+    /// primary would then rely on its lease for too long.
+    /// </remarks>
+    public static ConfigurationException RefuseGrpcProxy(string section, Uri address) =>
+        new(
+            $"{section}: {address.Authority} is etcd's gRPC proxy (etcd grpc-proxy), which is not supported. List etcd's members, or use a proxy that forwards TCP."
+        );
 
     public static DcsFailure ToDcsFailure(GrpcStatus status) =>
         status.Origin switch

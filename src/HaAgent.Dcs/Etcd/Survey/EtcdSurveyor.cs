@@ -53,6 +53,7 @@ internal sealed class EtcdSurveyor(EtcdOptions options, TimeProvider clock, Canc
             CompactCommand = BuildCompactCommand(probes),
             Unit = "etcd",
             Split = await FindSplitAsync(probes),
+            UnsupportedProxy = probes.FirstOrDefault(probe => EtcdErrors.IsFromGrpcProxy(probe.Members))?.Url,
             IsLocalOnly = voters.Count == 1 && urls.All(url => url.IsLoopback),
             QuotaUsage = probes.Select(probe => probe.QuotaUsage).DefaultIfEmpty().Max(),
             IsOpen =
