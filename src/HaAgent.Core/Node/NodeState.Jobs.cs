@@ -144,17 +144,11 @@ public sealed partial record NodeState
                 result.Facts,
                 ended.At
             ),
-            (JobSpec.Rewind rewind, JobResult.Rewound result) => ApplyRewindResult(
-                rewind,
-                ended.Settings,
-                result.Outcome,
-                ended.At
-            ),
+            (JobSpec.Rewind, JobResult.Rewound result) => ApplyRewindResult(ended.Settings, result.Outcome, ended.At),
             (JobSpec.Discard discard, JobResult.Done) => this with
             {
                 Divergence = Divergence.WithDirectoryRemoved(),
                 Server = Server.WithoutRepairBackoff(),
-                Data = Data.WithRewindTo(Timeline.Unknown),
                 HasAbandonedBootstrap = discard.Reason == DiscardReason.CreationFailed,
                 AbandonedInitializeVersion = DcsVersion.Absent,
             },
@@ -217,20 +211,19 @@ public sealed partial record NodeState
         settings.RemoveDataDirectoryOnRewindFailure
         && (!settings.RemoveDataDirectoryOnDivergedTimelines || settings.Standby is not null);
 
-    private NodeState ApplyRewindResult(JobSpec.Rewind job, HaSettings settings, RewindOutcome outcome, Instant at) =>
+    private NodeState ApplyRewindResult(HaSettings settings, RewindOutcome outcome, Instant at) =>
         outcome switch
         {
             RewindOutcome.Done => this with
             {
                 Divergence = Divergence.WithRewindCompleted(wasDataChanged: true),
                 Server = Server.WithoutRepairBackoff(),
-                Data = Data.WithRewindCompleted().WithRewindTo(job.Timeline),
+                Data = Data.WithRewindCompleted(),
             },
             RewindOutcome.Interrupted => this with
             {
                 Divergence = Divergence.WithRepairFailed(),
                 Server = Server.WithoutRepairBackoff(),
-                Data = Data.WithRewindTo(job.Timeline),
             },
 
             // The divergence check found that a rewind is needed, but pg_rewind disagrees, so run the check again.

@@ -166,7 +166,6 @@ public sealed partial record NodeState
             return this with
             {
                 Server = Server.WithReplacedDirectory(identity, isReplacedByAgent: IsReplacingDirectory(view)),
-                Data = Data.WithRewindTo(Timeline.Unknown),
                 Divergence = divergence.WithCheckDue(),
             };
         }
@@ -210,7 +209,7 @@ public sealed partial record NodeState
             return view.IsStartingUp() ? this with { Server = Server.WithConnectionsRejected(view.At) } : this;
         }
 
-        var state = this with { Server = Server.WithQuerySucceeded(sql), Data = Data.WithRewindTo(Timeline.Unknown) };
+        var state = this with { Server = Server.WithQuerySucceeded(sql) };
         return sql.InRecovery
             ? state
             : state with

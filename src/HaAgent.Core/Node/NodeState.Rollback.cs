@@ -140,16 +140,16 @@ public sealed partial record NodeState
             && (Suspicion is not null || Leadership.PendingDcsRequest != DcsRequest.None);
         if (view.HasOtherLeader() && !mayBeTakingOver)
         {
-            return this with { Leadership = Leadership.WithOrigin(LockOrigin.Inherited) };
+            return this with { Leadership = Leadership with { Origin = LockOrigin.Inherited, TookOverAt = null } };
         }
 
+        var hasTakenOver = view.HasLeaderKey() && Leadership.Origin == LockOrigin.EarlyTakeover;
+        var leadership = hasTakenOver ? Leadership with { TookOverAt = view.At } : Leadership;
         var hasLeaderRole = view.Sql() is { } sql && (!sql.InRecovery || view.Settings.Standby is not null);
-        return view.HoldsLock() && hasLeaderRole
-            ? this with
-            {
-                Leadership = Leadership.WithOrigin(LockOrigin.Incumbent),
-            }
-            : this;
+        return this with
+        {
+            Leadership = view.HoldsLock() && hasLeaderRole ? leadership.WithOrigin(LockOrigin.Incumbent) : leadership,
+        };
     }
 
     /// <summary>Joins a new generation, and forgets the positions and timelines of the previous one.</summary>

@@ -240,9 +240,7 @@ public enum ReasonId
     AcquiringAsRequestedCandidate,
     AcquiringAsBestCandidate,
     TakingOverEarly,
-    EarlyTakeoverPolling,
     EarlyTakeoverObserved,
-    EarlyTakeoverLacksStandby,
     AcquiringAsPrimary,
 
     // Write gate (the checks before a server becomes writable)

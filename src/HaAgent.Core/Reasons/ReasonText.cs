@@ -216,11 +216,8 @@ public static class ReasonText
                 $"timeline {facts.LocalTimeline} has diverged from the leader {facts.Node}, so this replica neither streams nor serves reads. The settings allow no automatic repair. Run haagentctl reinit",
             RewindFailed =>
                 $"pg_rewind from {facts.Node} failed, so this replica neither streams nor serves reads. The warning \"rewind failed\" in this log gives the cause. Fix it and restart the agent, or run haagentctl reinit",
-            EarlyTakeoverPolling => "polling the other standbys before an early takeover",
             TakingOverEarly =>
                 $"early takeover: the host of {facts.Node} does not respond, and no member has answered the challenge",
-            EarlyTakeoverLacksStandby =>
-                "not taking over early: strict mode needs a standby, but each replica is unreachable, or is ahead and cannot be rewound",
             EarlyTakeoverObserved =>
                 $"the host of {facts.Node} does not respond, and this node would take over now if haagent.early_takeover were on",
             ReadyToTakeOver => $"ready to take over from {facts.Node}",

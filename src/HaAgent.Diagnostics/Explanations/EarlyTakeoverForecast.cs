@@ -1,4 +1,5 @@
 using HaAgent.Core.Node;
+using HaAgent.Core.Rules.EarlyTakeover;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
@@ -34,13 +35,14 @@ internal static class EarlyTakeoverForecast
 
         // A missing synchronous standby has a finding of its own, and a new one publishes its status within moments.
         var lacksStandby = survey.Settings.Sync.Mode == SyncMode.On && GetStandbyStatuses(survey) is [];
+        var isSpent = survey.Cluster.LeaderMember?.EarlyTakeover == EarlyTakeoverPolicy.SpentStatus;
         yield return FindObstacle(survey) switch
         {
             null when FindFailoverObstacle(failover) is { } cause => FindingCatalog.EarlyTakeover.Ok(
                 $"there would be no early takeover, because {cause}"
             ),
             null => FindingCatalog.EarlyTakeover.Ok("an early takeover is ready"),
-            var obstacle when mode == EarlyTakeoverMode.Observe || lacksStandby || survey.Settings.Pause =>
+            var obstacle when mode == EarlyTakeoverMode.Observe || lacksStandby || isSpent || survey.Settings.Pause =>
                 FindingCatalog.EarlyTakeover.Ok($"there would be no early takeover, because {obstacle}"),
             var obstacle => FindingCatalog.EarlyTakeover.Warning(
                 $"no early takeover would happen, because {obstacle}",

@@ -111,11 +111,9 @@ internal static class Waits
 
             FencingInProgress => new WaitEnd.Deadline("SIGKILL follows"),
             DcsRequestPending => new WaitEnd.Deadline("retry_timeout"),
-            ConfirmingLock
-            or ReclaimingLock
-            or EarlyTakeoverObserved
-            or EarlyTakeoverLacksStandby
-            or LeaseTooShortToStart => new WaitEnd.Deadline("the lease is renewed or expires"),
+            ConfirmingLock or ReclaimingLock or EarlyTakeoverObserved or LeaseTooShortToStart => new WaitEnd.Deadline(
+                "the lease is renewed or expires"
+            ),
             Abstaining
             or PromotionKeepsFailing
             or FailsafePromiseActive

@@ -126,16 +126,10 @@ public sealed record Member
     public string? EarlyTakeover { get; init; }
 
     /// <summary>
-    /// A logical slot from which this standby can send changes (<c>haagent.standby_slot</c>). Null if it has none, or
-    /// if <c>haagent.early_takeover</c> is off.
+    /// A logical slot on this standby (<c>haagent.standby_slot</c>). Null if it has none, or if
+    /// <c>haagent.early_takeover</c> is off.
     /// </summary>
     public string? StandbySlot { get; init; }
-
-    /// <summary>
-    /// Whether <c>use_pg_rewind</c> is on, and the server meets the requirements of pg_rewind
-    /// (<c>haagent.can_rewind</c>). Published only if <c>haagent.early_takeover</c> is not off.
-    /// </summary>
-    public bool CanRewind { get; init; }
 
     /// <summary>
     /// Whether the member's <c>haagent.early_takeover</c> is <c>observe</c> (<c>haagent.observes_takeover</c>). A

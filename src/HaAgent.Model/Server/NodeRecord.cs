@@ -62,11 +62,6 @@ public sealed record NodeRecord
     /// <summary>Whether diverged WAL must be kept even if it lies beyond <see cref="Acknowledged"/>.</summary>
     public bool MayAllWalBeAcknowledged => WasUnreadable || PredatesRecovery;
 
-    /// <summary>
-    /// The timeline from which pg_rewind has copied files; unknown once the data is consistent or has been replaced.
-    /// </summary>
-    public Timeline RewindingTo { get; init; }
-
     /// <summary>The number of the last cluster generation that this node has joined; 0 if there was none.</summary>
     public long Generation { get; init; }
 

@@ -310,8 +310,8 @@ public abstract record SqlReading
         /// </summary>
         public bool HasLocalCommitOverride { get; init; }
 
-        /// <summary>Whether data checksums or <c>wal_log_hints</c> are on, as pg_rewind requires.</summary>
-        public bool HasChecksumsOrWalLogHints { get; init; }
+        /// <summary>Whether <c>full_page_writes</c> is on, and data checksums or <c>wal_log_hints</c>.</summary>
+        public bool MeetsRewindRequirements { get; init; }
 
         /// <summary>The physical slots in <c>synchronized_standby_slots</c>, for which failover slots wait.</summary>
         public ImmutableArray<string> SynchronizedStandbySlots { get; init; } = [];

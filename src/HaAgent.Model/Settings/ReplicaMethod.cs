@@ -163,10 +163,7 @@ public static class ReplicaSchema
     /// </summary>
     public static readonly Setting RewindOptions = Section.Optional("rewind", ToolOptions, CheckedWhenUsed);
 
-    /// <summary>
-    /// A member whose rewind fails is reinitialized automatically. With <c>haagent.early_takeover: on</c>, that also
-    /// happens without this setting if the source of the rewind was replaced and the data is unusable.
-    /// </summary>
+    /// <summary>A member whose rewind fails is reinitialized automatically.</summary>
     public static readonly Setting<bool> RemoveOnRewindFailure = Section.Add(
         "remove_data_directory_on_rewind_failure",
         Flag,

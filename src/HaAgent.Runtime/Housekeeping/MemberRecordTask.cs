@@ -88,7 +88,6 @@ internal static partial class MemberRecordTask
             HasWriteFault = view.State.WriteHealth.HasFault,
             EarlyTakeover = EarlyTakeoverPolicy.GetStatus(view),
             StandbySlot = EarlyTakeoverPolicy.FindStandbySlot(view),
-            CanRewind = view.Settings.EarlyTakeover != EarlyTakeoverMode.Off && CanRewind(view),
             ObservesTakeover = view.Settings.EarlyTakeover == EarlyTakeoverMode.Observe,
             ShortTtl = GetShortTtl(view),
             ShortTimingBlocker = view.Settings.ShortTiming is null
@@ -119,9 +118,6 @@ internal static partial class MemberRecordTask
         var isPostponed = view.State.Leadership.DcsTiming?.Ttl > view.Settings.Ttl;
         return view.State.Dcs.ShortTiming.IsActive && !isPostponed ? view.Settings.Ttl : null;
     }
-
-    private static bool CanRewind(NodeView view) =>
-        view.Settings.UsePgRewind && view.Postgres.HasRewindTool && view.Sql() is { HasChecksumsOrWalLogHints: true };
 
     private static int CountRollbackReports(NodeView view) =>
         view.Cluster?.Members.Count(member => member.ReportsDcsRollback && member.Name != view.Self) ?? 0;

@@ -48,6 +48,9 @@ public sealed class PrintedConnectionTests : IAsyncDisposable
         var password = await _site["node1"].RunAsync("cat /etc/haagent/passwords/app");
         await using var clients = new DriverClients(_site, summary, password);
         await clients.StartAsync();
+
+        // Without the interval, each round can have a takeover.
+        await _site["node1"].RunAsync("haagentctl edit-config --force --set haagent.min_failover_interval=0");
         foreach (var name in new[] { "node3", "node2", "node1" })
         {
             await clients.WaitForAllAsync();

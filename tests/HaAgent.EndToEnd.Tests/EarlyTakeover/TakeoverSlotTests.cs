@@ -1,14 +1,13 @@
 using System.Text.Json.Nodes;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
-using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.EarlyTakeover;
 
 public class TakeoverSlotTests : TakeoverTestBase
 {
     [Fact]
-    public async Task ReportsObstacleAndKeepsLeader_WithLocalCommitsOrOrdinarySlot()
+    public async Task ReportsObstacleAndKeepsLeader_WhenAConditionForConsentFails()
     {
         await PrepareWithSlotAsync();
         var (leader, standby, _) = await Fixture.StartAsync();
@@ -16,56 +15,17 @@ public class TakeoverSlotTests : TakeoverTestBase
         await leader.QueryAsync("CREATE ROLE batch; ALTER ROLE batch SET synchronous_commit = local");
         await AssertObstacleAsync(leader, "synchronous_commit is local or off");
         await leader.QueryAsync("DROP ROLE batch");
+        await leader.QueryAsync("ALTER SYSTEM SET full_page_writes = off");
+        await leader.QueryAsync("SELECT pg_reload_conf()");
+        await AssertObstacleAsync(leader, "pg_rewind needs full_page_writes");
+        await leader.QueryAsync("ALTER SYSTEM RESET full_page_writes");
+        await leader.QueryAsync("SELECT pg_reload_conf()");
         await leader.QueryAsync("SELECT pg_create_logical_replication_slot('cdc', 'test_decoding')");
-        await AssertObstacleAsync(leader, "the logical slot cdc does not wait");
+        await AssertObstacleAsync(leader, "has the logical slot cdc");
 
         await Fixture.PartitionAsync(leader);
         await Eventually.AssertHoldsForAsync($"{standby.Name} is not the leader", ObservationPeriod, async () =>
             await standby.Rest.CheckHealthAsync("/leader") != 200
-        );
-    }
-
-    [Fact]
-    public async Task ConsumerOfFailoverSlotSeesNoCommitThatNewPrimaryLacks()
-    {
-        var programs = Environment.GetEnvironmentVariable("HAAGENT_TEST_PG17_BIN");
-        Assert.SkipWhen(programs is null, "This test needs HAAGENT_TEST_PG17_BIN.");
-        await PrepareWithSlotAsync();
-        Fixture.Configure("postgresql.bin_dir", programs);
-        Fixture.Configure("bootstrap.dcs.manage_synchronized_standby_slots", value: true);
-        Fixture.Configure("bootstrap.dcs.postgresql.parameters.hot_standby_feedback", "on");
-        Fixture.Configure("bootstrap.dcs.postgresql.parameters.sync_replication_slots", "on");
-        var leader = (await Fixture.StartAsync()).Leader;
-        await leader.QueryAsync("SELECT pg_create_logical_replication_slot('cdc', 'test_decoding', failover => true)");
-        await using var consumer = StartConsumer(leader, programs);
-        Fixture.StartWriter(leader);
-        await Eventually.HoldsAsync("the consumer receives rows", Timeout, () => ReadIds(consumer).Any());
-        await TestCluster.WaitForCyclesAsync(leader, 2, Timeout);
-        var roles = await Fixture.WaitUntilArmedAsync();
-
-        await Fixture.PartitionAsync(leader);
-        await leader.QueryAsync($"SET synchronous_commit = local; INSERT INTO {WriterClient.Table} VALUES (1)");
-        await WaitForTakeoverAsync(roles);
-
-        Assert.False(consumer.HasExited);
-        await Fixture.RepairAsync();
-        Assert.Equal(0, await Fixture.StopWritersAndCountLostRowsAsync(roles.Standby));
-        var stored = await roles.Standby.QueryAsync($"SELECT string_agg(id::text, ',') FROM {WriterClient.Table}");
-        Assert.Empty(ReadIds(consumer).Except(stored!.Split(',')));
-    }
-
-    private static IEnumerable<string> ReadIds(ChildProcess consumer) =>
-        File.ReadLines(consumer.Spec.LogFile).SelectMany(line => line.Split("INSERT: id[bigint]:").Skip(1));
-
-    private ChildProcess StartConsumer(TestNode node, string programs)
-    {
-        var (directory, port) = (node.Configuration.RunDirectory, node.Configuration.PostgresPort);
-        var server = $"host={directory} port={port} user=postgres dbname=postgres";
-        return ChildProcess.Start(
-            new(Path.Join(programs, "pg_recvlogical"), ["-d", server, "--slot=cdc", "--start", "--no-loop", "--file=-"])
-            {
-                LogFile = Path.Join(Cluster.RootDirectory, "consumer.log"),
-            }
         );
     }
 

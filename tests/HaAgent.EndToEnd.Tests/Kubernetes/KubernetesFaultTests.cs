@@ -60,7 +60,10 @@ public sealed class KubernetesFaultTests(KubernetesCluster cluster)
     public async Task TakesOverEarly_WhenTheLeadersNodeIsCutOff(string useEndpoints, int rounds)
     {
         await using var release = new HelmRelease(cluster);
-        await release.RunAsync($"deploy --set useEndpoints={useEndpoints},dynamicConfig.haagent.early_takeover=on");
+
+        // Without the interval, each round can have a takeover.
+        const string Settings = "dynamicConfig.haagent.early_takeover=on,dynamicConfig.haagent.min_failover_interval=0";
+        await release.RunAsync($"deploy --set useEndpoints={useEndpoints},{Settings}");
         await release.RunAsync("eventually is_healthy; start_writer");
 
         for (var round = 1; round <= rounds; round++)

@@ -106,6 +106,8 @@ internal sealed record ClusterPlan
             is {
                 EarlyTakeover: "on",
                 SyncMode: "on",
+                SyncNodeCount: 1,
+                UsePgRewind: true,
                 HasLogicalSlot: false,
                 Backend: SimBackend.Etcd or SimBackend.Kubernetes
             };

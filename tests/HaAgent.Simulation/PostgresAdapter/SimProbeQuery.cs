@@ -41,7 +41,7 @@ internal static class SimProbeQuery
             SynchronousStandbyNames = instance.SyncRep.Names,
             IsCheckpointerIdle = instance.SyncRep.Names.Length > 0 && instance.SyncRep.IsCheckpointerIdle,
             HasWaitingCommits = instance.Transactions.HasWaitingCommits,
-            HasChecksumsOrWalLogHints = true,
+            MeetsRewindRequirements = true,
             WalSenders = ReadWalSenders(instance),
             Slots = ReadSlots(directory),
         };

@@ -163,10 +163,9 @@ internal static class DecisionCatalog
         .. Kinds<Decision.DeleteInitializeKey>(BootstrapAbandoned, BootstrapFailed),
         .. Kinds<Decision.Exit>(SystemIdMismatch, BootstrapFailed, ShutdownInPause, RunningAsReplicaWithoutInitialize),
         .. Kinds<Decision.Fence>(DirectoryEmptyWhileLeading, StartTimedOut, TimelineBehind),
-        .. Kinds<Decision.PollPeers>(EarlyTakeoverPolling),
         .. Kinds<Decision.TakeOverLock>(TakingOverEarly),
         .. Kinds<Decision.Fence>(ReplacedByEarlyTakeover),
-        .. Kinds<Decision.Wait>(EarlyTakeoverObserved, EarlyTakeoverLacksStandby, ReplacedByEarlyTakeover),
+        .. Kinds<Decision.Wait>(EarlyTakeoverObserved, ReplacedByEarlyTakeover),
         .. Kinds<Decision.ReleaseLock>(ReplacedByEarlyTakeover),
         .. Kinds<Decision.AcquireLock>(AcquiringAsPrimary),
         .. Kinds<Decision.ReleaseLock>(

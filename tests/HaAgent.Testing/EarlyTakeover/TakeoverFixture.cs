@@ -57,6 +57,9 @@ public sealed class TakeoverFixture : IAsyncDisposable
             var fixture = new TakeoverFixture(network, cluster);
             fixture.Configure("bootstrap.dcs.synchronous_mode", "on");
             fixture.Configure("bootstrap.dcs.haagent.early_takeover", "on");
+
+            // The tests and benchmarks provoke one takeover after another.
+            fixture.Configure("bootstrap.dcs.haagent.min_failover_interval", 0);
             return fixture;
         }
         catch

@@ -284,7 +284,6 @@ public sealed class DcsRecordedSampleTests
             HasWriteFault = member.HasWriteFault,
             EarlyTakeover = member.EarlyTakeover,
             StandbySlot = member.StandbySlot,
-            CanRewind = member.CanRewind,
             ObservesTakeover = member.ObservesTakeover,
         };
 }

@@ -67,7 +67,6 @@ public sealed class DiskRecordedSampleTests : IDisposable
             AbandonedDcs = 0xcdf818194e3a8c32,
             PreviousDcs = 0xcdf818194e3a8c32,
             PredatesRecovery = true,
-            RewindingTo = new(5),
             StandbyConfigVersion = new(12),
             HasLostStandbyConfig = true,
             AllowsTakeover = true,

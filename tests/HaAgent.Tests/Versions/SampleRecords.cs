@@ -49,7 +49,6 @@ internal static class SampleRecords
         HasWriteFault = true,
         EarlyTakeover = Member.EarlyTakeoverReady,
         StandbySlot = "west",
-        CanRewind = true,
         ObservesTakeover = true,
     };
 

@@ -50,6 +50,7 @@ internal sealed class TakeoverBenchmark(int rounds, CancellationToken cancellati
                 $"Acknowledged rows lost: {_lostRows}.",
                 .. _notes,
                 $"{string.Join(" and ", agents.Select(agent => agent.Name))}: three hosts with an etcd member each, ttl 30, loop_wait 10, synchronous_mode on. The CPUs were {MachineLoad.Read().GetUtilizationSince(load):0%} busy.",
+                "HaAgent has min_failover_interval: 0, so that each round can have an early takeover.",
                 "Each client has one session, and inserts a row every 20 ms. The longest gap of a route's clients counts. The cells are its median and maximum.",
                 $"The first two routes use psql, with all hosts in the connection string, the failed one first, and {TakeoverRun.LibpqOptions}.",
                 $"Each other route has {TakeoverRun.ClientsPerRoute} Npgsql clients with a TCP keepalive every second. HAProxy runs beside them, and HaAgent pushes to it.",

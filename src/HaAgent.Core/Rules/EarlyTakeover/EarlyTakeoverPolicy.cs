@@ -7,6 +7,7 @@ using HaAgent.Core.State.EarlyTakeover;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Sync;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
@@ -20,6 +21,9 @@ namespace HaAgent.Core.Rules.EarlyTakeover;
 /// </remarks>
 internal static class EarlyTakeoverPolicy
 {
+    /// <summary>The status of a leader that came by an early takeover, until it may consent to the next one.</summary>
+    public const string SpentStatus = "the last one was less than haagent.min_failover_interval ago";
+
     /// <summary>A promotion must first replay all received WAL. This much takes about five seconds.</summary>
     private static readonly ByteCount MaxReplayLag = ByteCount.FromMebibytes(160);
 
@@ -44,7 +48,6 @@ internal static class EarlyTakeoverPolicy
     /// <summary>Returns the value of <see cref="Member.StandbySlot"/> for this node.</summary>
     public static string? FindStandbySlot(NodeView view)
     {
-        const int FirstVersionWithStandbyDecoding = 160000;
         if (view.Settings.EarlyTakeover == EarlyTakeoverMode.Off)
         {
             return null;
@@ -56,13 +59,7 @@ internal static class EarlyTakeoverPolicy
             return view.State.Dcs.Last?.FindMember(view.Self)?.StandbySlot;
         }
 
-        if (!sql.InRecovery || view.Postgres.ServerVersion < FirstVersionWithStandbyDecoding)
-        {
-            return null;
-        }
-
-        // A standby sends nothing from a synchronized copy. A former primary can still have its own failover slot.
-        return FindUnprotectedSlot(sql, isProtected: slot => slot.IsSynchronized);
+        return sql.InRecovery ? FindLogicalSlot(sql) : null;
     }
 
     /// <summary>Returns whether this standby would take over if the leader's host were lost now.</summary>
@@ -74,22 +71,6 @@ internal static class EarlyTakeoverPolicy
         SyncElection.IsSyncKeyBinding(view)
         && view.Cluster is { Sync: { Quorum: 0 } sync }
         && sync.Voters.Contains(view.Self.Value, StringComparer.OrdinalIgnoreCase);
-
-    /// <summary>Returns the members that could become this node's synchronous standby after a takeover.</summary>
-    /// <remarks>
-    /// One is enough, whatever <c>synchronous_node_count</c> is. A leader that was only cut off will have diverged. It
-    /// counts if it can be rewound, but not if it needs a base backup, which can take hours.
-    /// </remarks>
-    public static IEnumerable<Member> GetNextStandbys(NodeView view) =>
-        from member in view.Cluster?.Members ?? []
-        where member.Name != view.Self && SyncCandidates.MayBeSynchronous(member)
-        where member is { HasWriteFault: false, Tags.NoStream: false, ApiUrl: not null }
-        where member.Tags.ReplicateFrom.IsNone || member.Tags.ReplicateFrom == view.Self
-        where view.Settings.Sync.AllowsSite(view.Site, member.Site)
-        // A healthy replica also stops streaming when the leader's host is lost.
-        let keepsUp = member.IsStreaming || !Eligibility.ExceedsLagLimit(view, member.Name, member.Position)
-        where member.Name == view.LeaderName() ? member.CanRewind : keepsUp
-        select member;
 
     /// <summary>Returns the members to probe: the leader, or on the leader, its synchronous standbys.</summary>
     public static ImmutableArray<Member> GetProbedMembers(NodeView view)
@@ -200,6 +181,7 @@ internal static class EarlyTakeoverPolicy
             { Settings.Sync.Mode: SyncMode.Quorum } => "synchronous_mode: quorum is not supported",
             { Settings.Sync.Mode: SyncMode.Off } => "synchronous_mode is off",
             { Settings.Pause: true } => "the cluster is paused",
+            { Cluster.Sync.Voters.Length: > 1 } => "there is more than one synchronous standby",
             { State.Dcs.ShortTiming.BlockingMember: { IsNone: false } name } => $"{name} runs Patroni",
             _ when view.IsDcsRollbackSuspected() => "the DCS was rolled back",
             _ when view.GetFailoverRequest() is not null => "a switchover or a manual failover is in progress",
@@ -209,62 +191,69 @@ internal static class EarlyTakeoverPolicy
 
     private static string? FindPrimaryObstacle(NodeView view, ClusterState cluster)
     {
-        var sync = cluster.Sync;
+        // A second takeover could replace the source from which the previous leader is being rewound.
+        if (view.At < view.State.Leadership.TookOverAt + view.Settings.StepDown.MinInterval)
+        {
+            return SpentStatus;
+        }
+
         if (view.Sql() is not { InRecovery: false } sql)
         {
             return $"{view.Self} does not respond as a primary";
         }
 
-        return sync is { Quorum: 0, Voters.IsEmpty: false } && sync.Leader == view.Self
-            ? FindCommitObstacle(view, sql, sync) ?? FindSlotObstacle(sql, cluster)
-            : "there is no synchronous standby";
+        var sync = cluster.Sync;
+        if (sync.Quorum != 0 || sync.Voters.IsEmpty || sync.Leader != view.Self)
+        {
+            return "there is no synchronous standby";
+        }
+
+        return FindCommitObstacle(view, sql, sync) ?? FindRewindObstacle(view, sql) ?? FindSlotObstacle(sql, cluster);
     }
 
-    /// <summary>Names a logical slot that a takeover would lose, or that could get ahead of the successor.</summary>
+    /// <summary>A deposed primary that was only cut off has diverged, and needs a rewind to rejoin.</summary>
+    private static string? FindRewindObstacle(NodeView view, SqlReading.Answered sql)
+    {
+        if (!view.Settings.UsePgRewind)
+        {
+            return "use_pg_rewind is off";
+        }
+
+        if (!view.Postgres.HasRewindTool)
+        {
+            return $"pg_rewind is not installed on {view.Self}";
+        }
+
+        if (!sql.MeetsRewindRequirements)
+        {
+            return "pg_rewind needs full_page_writes, and wal_log_hints or data checksums";
+        }
+
+        var isLoginRefused = view.CheckFindings.Any(found => found.Kind == FindingCatalog.RewindLogin && found.IsFault);
+        return isLoginRefused ? $"pg_rewind on {view.Self} could not use its login" : null;
+    }
+
+    /// <summary>The consumer of a logical slot could receive a commit that the successor lacks.</summary>
     private static string? FindSlotObstacle(SqlReading.Answered primary, ClusterState cluster)
     {
-        var voters = cluster.Sync.Voters;
-        var doFailoverSlotsWait = voters.All(voter =>
-            primary.SynchronizedStandbySlots.Contains(new NodeName(voter).ToSlotName())
-        );
-        if (FindUnprotectedSlot(primary, isProtected: slot => slot.IsFailover && doFailoverSlotsWait) is { } name)
+        if (FindLogicalSlot(primary) is { } slot)
         {
-            return $"the logical slot {name} does not wait for the synchronous standbys";
+            return $"{cluster.LeaderName} has the logical slot {slot}";
         }
 
-        // A takeover loses a slot of which the standby has no copy, although the primary might be back in seconds.
-        var missingCopies =
-            from slot in primary.Slots
-            where slot is { IsFailover: true, IsLost: false }
-            from member in cluster.Members
-            where voters.Contains(member.Name.Value, StringComparer.OrdinalIgnoreCase)
-            where member.UsableLogicalSlots?.Contains(slot.Name) != true
-            select $"{member.Name} has no usable copy of the logical slot {slot.Name}";
-        if (missingCopies.FirstOrDefault() is { } missingCopy)
-        {
-            return missingCopy;
-        }
-
-        // The only synchronous standby becomes the new primary, so it has all that its own slots have sent.
-        var others = cluster.Members.Where(member => voters.Length > 1 || !cluster.Sync.Lists(member.Name));
-        return others.FirstOrDefault(member => member.StandbySlot is not null) is { } standby
-            ? $"the logical slot {standby.StandbySlot} on {standby.Name} does not wait for the synchronous standbys"
+        return cluster.Members.FirstOrDefault(member => member.StandbySlot is not null) is { } standby
+            ? $"{standby.Name} has the logical slot {standby.StandbySlot}"
             : null;
     }
 
-    private static string? FindUnprotectedSlot(SqlReading.Answered sql, Func<SlotReading, bool> isProtected)
+    private static string? FindLogicalSlot(SqlReading.Answered sql)
     {
-        var harmless = sql.Slots.Where(slot => slot.IsPhysical || slot.IsLost || isProtected(slot));
-
         // A temporary slot shows only in its WAL sender.
         var inUse = sql
             .WalSenders.Where(sender => !sender.IsPhysical && sender.State != WalSenderState.Startup)
             .Select(sender => sender.Slot);
-        return sql
-            .Slots.Select(slot => slot.Name)
-            .Concat(inUse)
-            .Except(harmless.Select(slot => slot.Name))
-            .Min(StringComparer.Ordinal);
+        var physical = sql.Slots.Where(slot => slot.IsPhysical).Select(slot => slot.Name);
+        return sql.Slots.Select(slot => slot.Name).Concat(inUse).Except(physical).Min(StringComparer.Ordinal);
     }
 
     /// <remarks>The texts have no LSNs, which would cause a write of the member key in every cycle.</remarks>
@@ -282,10 +271,27 @@ internal static class EarlyTakeoverPolicy
                 $"{view.Self} has a pre_promote script, which could refuse the promotion",
             _ when view.Sql() is { } sql && sql.Position.AheadOf(sql.Replayed) > MaxReplayLag =>
                 $"{view.Self} has too much WAL left to replay",
-            { Settings.Sync.IsStrict: true } when !GetNextStandbys(view).Any() =>
-                $"{view.Self} would have no standby in strict mode, which needs another eligible replica or pg_rewind on {view.LeaderName()}",
+            { Settings.Sync.IsStrict: true } when !HasNextStandby(view) =>
+                $"{view.Self} would have no standby in strict mode",
             _ => null,
         };
+
+    /// <summary>Returns whether a member could become this node's synchronous standby after a takeover.</summary>
+    /// <remarks>The leader counts, because it consents only if it can be rewound.</remarks>
+    private static bool HasNextStandby(NodeView view)
+    {
+        var standbys =
+            from member in view.Cluster?.Members ?? []
+            where member.Name != view.Self && SyncCandidates.MayBeSynchronous(member)
+            where member is { HasWriteFault: false, Tags.NoStream: false }
+            where member.Tags.ReplicateFrom.IsNone || member.Tags.ReplicateFrom == view.Self
+            where view.Settings.Sync.AllowsSite(view.Site, member.Site)
+            // A healthy replica also stops streaming when the leader's host is lost.
+            let keepsUp = member.IsStreaming || !Eligibility.ExceedsLagLimit(view, member.Name, member.Position)
+            where member.Name == view.LeaderName() || keepsUp
+            select member;
+        return standbys.Any();
+    }
 
     private static bool IsEligible(NodeView view) =>
         (Disqualification.Find(view) ?? Eligibility.CheckData(view) ?? Eligibility.CheckAutomaticFailover(view))

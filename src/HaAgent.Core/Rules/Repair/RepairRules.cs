@@ -160,8 +160,7 @@ internal static class RepairRules
             ? "the local timeline has diverged"
             : "PostgreSQL was not shut down cleanly and may have diverged";
         var reason = new Reason(ReasonId.RewindNeeded, new Facts { Node = leader.Name, Text = cause });
-        var job = new JobSpec.Rewind(leader, view.Cluster?.LeaderTimeline ?? default);
-        return JobDecisions.StartRepair(view, job, reason);
+        return JobDecisions.StartRepair(view, new JobSpec.Rewind(leader), reason);
     }
 
     private static Decision? RemoveDataDirectory(NodeView view)
@@ -485,23 +484,8 @@ internal static class RepairRules
 
     private static bool MayRewindOrRemove(NodeView view) => MayRewind(view) || MayRemoveDivergedData(view);
 
-    private static bool MayRemoveAfterFailedRewind(NodeView view)
-    {
-        var isAllowed = view.Settings.RemoveDataDirectoryOnRewindFailure || MayTakeoverHaveBrokenRewind(view);
-        return (isAllowed && !view.HasNewerHistory()) || MayRemoveDivergedData(view);
-    }
-
-    /// <summary>Returns whether the source of a rewind was replaced before the data had become consistent.</summary>
-    /// <remarks>Such data is unusable. Without an early takeover, the source might have returned in time.</remarks>
-    private static bool MayTakeoverHaveBrokenRewind(NodeView view)
-    {
-        // The operator may have recovered and promoted the server while the agent was down.
-        var hasBeenPrimary =
-            view.Directory() is { IsDamaged: false, State: ControlState.ShutDown or ControlState.InProduction };
-        var source = view.State.Data.Record.RewindingTo;
-        var isSourceReplaced = source.IsKnown && view.Cluster?.LeaderTimeline > source;
-        return view.Settings.EarlyTakeover == EarlyTakeoverMode.On && isSourceReplaced && !hasBeenPrimary;
-    }
+    private static bool MayRemoveAfterFailedRewind(NodeView view) =>
+        (view.Settings.RemoveDataDirectoryOnRewindFailure && !view.HasNewerHistory()) || MayRemoveDivergedData(view);
 
     private static bool IsLeaderAboutToBePrimary(NodeView view) =>
         view.HasOtherLeader()

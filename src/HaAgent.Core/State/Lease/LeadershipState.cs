@@ -54,6 +54,9 @@ public sealed record LeadershipState
     /// <summary>How the lock was obtained, or is being obtained.</summary>
     public LockOrigin Origin { get; internal init; }
 
+    /// <summary>When this node became the leader by an early takeover; null if it leads by other means.</summary>
+    public Instant? TookOverAt { get; internal init; }
+
     /// <summary>
     /// After a DCS rollback, the time until which this node may reclaim the lock that it held; otherwise null.
     /// </summary>

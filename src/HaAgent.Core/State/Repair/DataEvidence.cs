@@ -73,7 +73,6 @@ public sealed record DataEvidence
                 HasNewerHistory = false,
                 WasUnreadable = false,
                 PredatesRecovery = false,
-                RewindingTo = default,
             }
         );
     }
@@ -205,9 +204,6 @@ public sealed record DataEvidence
             Damage = null,
             EndOfFiles = default,
         };
-
-    internal DataEvidence WithRewindTo(Timeline timeline) =>
-        timeline == Record.RewindingTo ? this : WithRecord(Record with { RewindingTo = timeline });
 
     internal DataEvidence WithRewindCompleted() => WithRecord(Record with { IsUnverified = true }).WithoutPosition();
 }

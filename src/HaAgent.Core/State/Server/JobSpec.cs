@@ -268,8 +268,7 @@ public abstract record JobSpec
     }
 
     /// <summary>Runs pg_rewind.</summary>
-    /// <param name="Timeline">The timeline that the leader publishes; may be unknown.</param>
-    public sealed record Rewind(Upstream Leader, Timeline Timeline = default) : JobSpec
+    public sealed record Rewind(Upstream Leader) : JobSpec
     {
         public override string Label => $"running pg_rewind from {Leader.Name}";
     }

@@ -165,7 +165,6 @@ public static class MemberRecord
             HasWriteFault = record.IsTrue("haagent", "write_fault"),
             EarlyTakeover = record.GetText("haagent", "early_takeover"),
             StandbySlot = record.GetText("haagent", "standby_slot"),
-            CanRewind = record.IsTrue("haagent", "can_rewind"),
             ObservesTakeover = record.IsTrue("haagent", "observes_takeover"),
             ShortTtl = record.GetInteger("haagent", "ttl") is { } seconds and > 0 and < int.MaxValue
                 ? TimeSpan.FromSeconds(seconds)
@@ -219,7 +218,6 @@ public static class MemberRecord
             ["data_unverified"] = JsonText.Flag(fields.IsDataUnverified),
             ["early_takeover"] = fields.EarlyTakeover,
             ["standby_slot"] = fields.StandbySlot,
-            ["can_rewind"] = JsonText.Flag(fields.CanRewind),
             ["observes_takeover"] = JsonText.Flag(fields.ObservesTakeover),
             ["checkpointer_pid"] = fields.CheckpointerPid,
         }.WithoutNulls();

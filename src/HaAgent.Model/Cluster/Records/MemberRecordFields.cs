@@ -104,9 +104,6 @@ public sealed record MemberRecordFields
     /// <inheritdoc cref="HaAgent.Model.Cluster.Member.StandbySlot"/>
     public string? StandbySlot { get; init; }
 
-    /// <inheritdoc cref="HaAgent.Model.Cluster.Member.CanRewind"/>
-    public bool CanRewind { get; init; }
-
     /// <inheritdoc cref="HaAgent.Model.Cluster.Member.ObservesTakeover"/>
     public bool ObservesTakeover { get; init; }
 }

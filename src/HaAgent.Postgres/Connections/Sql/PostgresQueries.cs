@@ -134,7 +134,8 @@ internal static class PostgresQueries
                CASE WHEN r.in_recovery THEN (SELECT {SessionName} {FromReplayBlockers} LIMIT 1) END,
                overrides.has_local OR {HasLocalSubscription},
                current_setting('synchronized_standby_slots', true),
-               current_setting('wal_log_hints') = 'on' OR current_setting('data_checksums') = 'on',
+               current_setting('full_page_writes') = 'on'
+                   AND (current_setting('wal_log_hints') = 'on' OR current_setting('data_checksums') = 'on'),
                NOT r.in_recovery AND EXISTS (SELECT FROM pg_stat_get_activity(NULL) WHERE wait_event = 'SyncRep')
           FROM (SELECT pg_is_in_recovery() AS in_recovery) r
          CROSS JOIN pg_control_checkpoint() c

@@ -44,7 +44,7 @@ internal static class ProbeRow
             CheckpointOnCurrentTimeline = !inRecovery && checkpointTimeline == timeline,
             SynchronousCommit = (string)row[ProbeColumn.SynchronousCommit]!,
             HasLocalCommitOverride = row[ProbeColumn.HasLocalCommitOverride] is true,
-            HasChecksumsOrWalLogHints = row[ProbeColumn.HasChecksumsOrWalLogHints] is true,
+            MeetsRewindRequirements = row[ProbeColumn.MeetsRewindRequirements] is true,
             SynchronizedStandbySlots =
             [
                 .. $"{row[ProbeColumn.SynchronizedStandbySlots]}".Split(
@@ -205,7 +205,7 @@ internal static class ProbeRow
         public const int ReplayBlocker = 23;
         public const int HasLocalCommitOverride = 24;
         public const int SynchronizedStandbySlots = 25;
-        public const int HasChecksumsOrWalLogHints = 26;
+        public const int MeetsRewindRequirements = 26;
         public const int HasWaitingCommits = 27;
     }
 }

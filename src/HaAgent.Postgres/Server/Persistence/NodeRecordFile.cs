@@ -110,7 +110,6 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
             ["abandoned_dcs"] = $"{record.AbandonedDcs:x}",
             ["previous_dcs"] = $"{record.PreviousDcs:x}",
             ["predates_recovery"] = record.PredatesRecovery,
-            ["rewind_timeline"] = record.RewindingTo.Value,
             ["cluster_timeline"] = record.ClusterTimeline.Value,
             ["dcs_cluster_id"] = record.Dcs.ClusterId,
             ["dcs_revision"] = record.Dcs.Version.ToNumber(),
@@ -186,7 +185,6 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
             AbandonedDcs = QuorumRecovery.ParseId(root.GetText("abandoned_dcs")),
             PreviousDcs = QuorumRecovery.ParseId(root.GetText("previous_dcs")),
             PredatesRecovery = root.IsTrue("predates_recovery"),
-            RewindingTo = root.GetTimeline("rewind_timeline"),
             ClusterTimeline = ParseTimeline(root.GetProperty("cluster_timeline")),
             Dcs = new(
                 root.GetProperty("dcs_cluster_id").GetUInt64(),

@@ -5,6 +5,7 @@ using HaAgent.Core.Rules.EarlyTakeover;
 using HaAgent.Core.State.EarlyTakeover;
 using HaAgent.Core.State.Lease;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Runtime.Housekeeping;
@@ -63,50 +64,55 @@ public class EarlyTakeoverPolicyTests
     }
 
     [Theory]
-    [InlineData(true, "b", "cdc", true)]
-    [InlineData(true, "b", "other", false)]
-    [InlineData(true, "c", "cdc", false)]
-    [InlineData(false, "b", "cdc", false)]
-    public void LeaderConsents_OnlyIfItsLogicalSlotsWaitForAStandbyWithCopies(
-        bool isFailover,
-        string awaited,
-        string copy,
-        bool consents
-    )
+    [InlineData("setting", "use_pg_rewind is off")]
+    [InlineData("program", "pg_rewind is not installed on a")]
+    [InlineData("parameters", "pg_rewind needs full_page_writes, and wal_log_hints or data checksums")]
+    [InlineData("login", "pg_rewind on a could not use its login")]
+    public void LeaderWithholdsConsent_WithoutWorkingRewind(string missing, string expected)
     {
-        var leader = Leader(sql =>
-            sql with
-            {
-                Slots = [LogicalSlot with { IsFailover = isFailover }],
-                SynchronizedStandbySlots = [awaited],
-            }
-        );
-        leader = leader.WithCluster(c =>
-            c with
-            {
-                Members = [.. c.Members.Select(m => m with { UsableLogicalSlots = [copy] })],
-            }
-        );
+        var refusal = FindingCatalog.RewindLogin.Warning("the login failed", "Correct it.", command: null);
+        var view = Leader(sql => sql with { MeetsRewindRequirements = missing != "parameters" })
+            .WithSettings(s => s with { UsePgRewind = missing != "setting" })
+            .With(v => v with { Postgres = v.Postgres with { HasRewindTool = missing != "program" } })
+            .With(v => v with { CheckFindings = missing == "login" ? [refusal] : [] });
 
-        Assert.Equal(consents, EarlyTakeoverPolicy.GetStatus(leader) == Member.EarlyTakeoverReady);
+        Assert.Equal(expected, EarlyTakeoverPolicy.GetStatus(view));
     }
 
     [Theory]
-    [InlineData(170000, false, "cdc")]
-    [InlineData(170000, true, null)]
-    [InlineData(150000, false, null)]
-    public void StandbyPublishesSlot_OnlyIfItCanSendChangesFromIt(int version, bool isCopy, string? expected)
+    [InlineData(300, 299, EarlyTakeoverPolicy.SpentStatus)]
+    [InlineData(300, 300, Member.EarlyTakeoverReady)]
+    [InlineData(0, 0, Member.EarlyTakeoverReady)]
+    public void SuccessorWithholdsConsent_ForTheInterval(int interval, int seconds, string expected)
+    {
+        var leader = Leader(sql => sql)
+            .WithSettings(s => s with { StepDown = s.StepDown with { MinInterval = TimeSpan.FromSeconds(interval) } })
+            .WithLockOrigin(LockOrigin.EarlyTakeover)
+            .With(view => view with { State = StateAfter.Readings(view) })
+            .With(view => view with { At = view.At + TimeSpan.FromSeconds(seconds) });
+
+        Assert.Equal(expected, EarlyTakeoverPolicy.GetStatus(leader));
+    }
+
+    [Fact]
+    public void LeaderWithholdsConsent_WithFailoverSlotThatWaitsForItsStandby()
+    {
+        var slot = LogicalSlot with { IsFailover = true };
+        var leader = Leader(sql => sql with { Slots = [slot], SynchronizedStandbySlots = ["b"] })
+            .WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { UsableLogicalSlots = ["cdc"] })] });
+
+        Assert.Equal("a has the logical slot cdc", EarlyTakeoverPolicy.GetStatus(leader));
+    }
+
+    [Fact]
+    public void StandbyPublishesItsLogicalSlot()
     {
         var view = Given.Replica().WithSettings(s => s with { EarlyTakeover = EarlyTakeoverMode.On }).Build();
-        var sql = (SqlReading.Answered)view.Postgres.Sql with
-        {
-            Slots = [LogicalSlot with { IsFailover = true, IsSynchronized = isCopy }],
-        };
-        var postgres = view.Postgres with { Sql = sql, ServerVersion = version };
+        var sql = (SqlReading.Answered)view.Postgres.Sql with { Slots = [LogicalSlot] };
 
-        var slot = EarlyTakeoverPolicy.FindStandbySlot(view with { Postgres = postgres });
+        var slot = EarlyTakeoverPolicy.FindStandbySlot(view with { Postgres = view.Postgres with { Sql = sql } });
 
-        Assert.Equal(expected, slot);
+        Assert.Equal("cdc", slot);
     }
 
     [Fact]
@@ -125,13 +131,13 @@ public class EarlyTakeoverPolicyTests
     }
 
     [Theory]
-    [InlineData("b", Member.EarlyTakeoverReady)]
-    [InlineData("c", "the logical slot cdc on c does not wait for the synchronous standbys")]
-    public void LeaderConsents_OnlyIfSlotOfStandbyIsOnItsSuccessor(string standby, string expected)
+    [InlineData("b")]
+    [InlineData("c")]
+    public void LeaderWithholdsConsent_IfAStandbyHasALogicalSlot(string standby)
     {
         var leader = Leader(sql => sql).WithCluster(c => c with { Members = [.. c.Members.Select(AddSlot)] });
 
-        Assert.Equal(expected, EarlyTakeoverPolicy.GetStatus(leader));
+        Assert.Equal($"{standby} has the logical slot cdc", EarlyTakeoverPolicy.GetStatus(leader));
 
         Member AddSlot(Member member) => member.Name.Value == standby ? member with { StandbySlot = "cdc" } : member;
     }
@@ -274,11 +280,15 @@ public class EarlyTakeoverPolicyTests
         var leader = Given
             .Primary()
             .WithSyncStandbys(0, "b")
-            .WithSettings(s => s with { EarlyTakeover = EarlyTakeoverMode.On })
+            .WithSettings(s => s with { EarlyTakeover = EarlyTakeoverMode.On, UsePgRewind = true })
             .WithCluster(c => c with { Members = [.. c.Members.Select(member => member with { RunsHaAgent = true })] });
-        var sql = (SqlReading.Answered)leader.Build().Postgres.Sql with { SynchronousStandbyNames = "b" };
+        var sql = (SqlReading.Answered)leader.Build().Postgres.Sql with
+        {
+            SynchronousStandbyNames = "b",
+            MeetsRewindRequirements = true,
+        };
         return leader
-            .With(view => view with { Postgres = view.Postgres with { Sql = change(sql) } })
+            .With(view => view with { Postgres = view.Postgres with { Sql = change(sql), HasRewindTool = true } })
             .With(view => view with { State = StateAfter.Readings(view) });
     }
 }

@@ -35,11 +35,6 @@ internal static class EarlyTakeoverExamples
             "An early takeover is only observed",
             After(Failed).WithSettings(s => s with { EarlyTakeover = EarlyTakeoverMode.Observe })
         ),
-        Expect<Decision.Wait>(
-            ReasonId.PeerIsAhead,
-            "Another synchronous standby has more WAL of the lost host",
-            After(Failed).WithSyncStandbys(0, "b", "c").WithPeer("c", Given.DefaultLsn.Value + 1)
-        ),
         Expect<Decision.Fence>(
             ReasonId.ReplacedByEarlyTakeover,
             "An operator has given the leader key back to a deposed primary",
@@ -101,11 +96,7 @@ internal static class EarlyTakeoverExamples
             After(Failed).WithCluster(c => c with { ChallengeVersion = default })
         ),
         KeepsFollowing("the challenge is newer than the probes", After(Failed with { Challenge = default })),
-        Expect<Decision.PollPeers>(
-            ReasonId.EarlyTakeoverPolling,
-            "The lost host has two synchronous standbys",
-            After(Failed).WithSyncStandbys(0, "b", "c")
-        ),
+        KeepsFollowing("there are two synchronous standbys", After(Failed).WithSyncStandbys(0, "b", "c")),
         KeepsFollowing("WAL still arrives", After(Failed with { Received = new Lsn(Given.DefaultLsn.Value + 1) })),
         KeepsFollowing(
             "the standby has not shown whether WAL arrives",
@@ -134,25 +125,11 @@ internal static class EarlyTakeoverExamples
             Change(Strict(c => c with { ReplicationState = default, Position = new(1) }), "a", a =>
                 a with
                 {
-                    CanRewind = true,
+                    Tags = a.Tags with { NoSync = false },
                 }
             )
         ),
-        Expect<Decision.TakeOverLock>(
-            ReasonId.TakingOverEarly,
-            "Strict mode can use a replica that is not ahead",
-            Strict(c => c).WithPeer("c", Given.DefaultLsn.Value)
-        ),
-        Expect<Decision.Wait>(
-            ReasonId.EarlyTakeoverLacksStandby,
-            "The only replica for strict mode would diverge, and cannot be rewound",
-            Strict(c => c).WithPeer("c", Given.DefaultLsn.Value + 1)
-        ),
-        Expect<Decision.Wait>(
-            ReasonId.EarlyTakeoverLacksStandby,
-            "The only replica for strict mode is cut off too",
-            Strict(c => c).WithUnreachablePeer("c")
-        ),
+        Expect<Decision.TakeOverLock>(ReasonId.TakingOverEarly, "Strict mode can use the replica", Strict(c => c)),
         KeepsFollowing("the cluster is paused", After(Failed).Paused()),
         KeepsFollowing("a failsafe promise is active", After(Failed).WithFailsafePromise(TimeSpan.FromSeconds(9))),
         KeepsFollowing("this standby has nofailover", After(Failed).WithTags(tags => tags.WithNoFailover())),
@@ -210,7 +187,9 @@ internal static class EarlyTakeoverExamples
         );
 
     private static Given Strict(Func<Member, Member> changeReplica) =>
-        Change(After(Failed), "c", c => changeReplica(c with { ReplicationState = ReplicationState.Streaming }))
+        Change(Change(After(Failed), "a", a => a with { Tags = a.Tags with { NoSync = true } }), "c", c =>
+                changeReplica(c with { ReplicationState = ReplicationState.Streaming })
+            )
             .WithCluster(c => c with { Status = c.Status with { Optime = Given.DefaultLsn } })
             .WithSettings(s => s with { Sync = s.Sync with { IsStrict = true } });
 

@@ -25,7 +25,7 @@ public class UnavailableRewindTests
             RemoveDataDirectoryOnDivergedTimelines = removesDiverged,
         };
         var diverged = new NodeState().With(new() { Rewind = RewindState.Needed });
-        var job = new JobSpec.Rewind(new(new("c"), "postgres://c"), Timeline: new(2));
+        var job = new JobSpec.Rewind(new(new("c"), "postgres://c"));
 
         var state = StateAfter.Job(diverged, settings, job, new JobResult.Rewound(outcome, ""), Given.Now);
 

@@ -28,7 +28,6 @@ public sealed class NodeRecordFileTests
         PreviousDcs = 7,
         KnownMembers = [new(new("b"), "http://10.0.0.2:8008/patroni")],
         PredatesRecovery = true,
-        RewindingTo = new(5),
         Acknowledged = new(new(2), new(0x7_0000_0028)),
         StandbyConfigVersion = new(12),
         HasLostStandbyConfig = true,
