@@ -14,12 +14,12 @@ internal static class ArchivePolicy
     {
         // A server that is still starting may need the archive to become consistent.
         var readsArchive = view.Sql() is { InRecovery: true, RestoreCommand: not null };
-        var hasTakenOver = view.HasLeaderKey() && view.State.Leadership.Origin == LockOrigin.EarlyTakeover;
+        var hasTakenOver = view.HasLeaderKey() && EarlyTakeoverPolicy.HasTakenOver(view);
         var hasAllWal =
             view.HasLeaderKey()
             && view.State.Leadership.Origin == LockOrigin.Switchover
             && view.Settings.Standby is null;
-        if (hasAllWal || (hasTakenOver && EarlyTakeoverPolicy.IsRequiredStandby(view)))
+        if (hasAllWal || hasTakenOver)
         {
             return readsArchive || view.Job is { Spec: JobSpec.Promote }
                 ? ArchiveUse.OptionalForPromotion

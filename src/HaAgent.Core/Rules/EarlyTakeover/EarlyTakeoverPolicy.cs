@@ -72,6 +72,12 @@ internal static class EarlyTakeoverPolicy
         && view.Cluster is { Sync: { Quorum: 0 } sync }
         && sync.Voters.Contains(view.Self.Value, StringComparer.OrdinalIgnoreCase);
 
+    /// <summary>Returns whether this node has deposed a leader that can acknowledge no commit without it.</summary>
+    /// <remarks>A successor without another member replaces <c>/sync</c> even before its promotion.</remarks>
+    public static bool HasTakenOver(NodeView view) =>
+        view.State.Leadership.Origin == LockOrigin.EarlyTakeover
+        && (IsRequiredStandby(view) || view.Cluster?.Sync.Leader == view.Self);
+
     /// <summary>Returns the members to probe: the leader, or on the leader, its synchronous standbys.</summary>
     public static ImmutableArray<Member> GetProbedMembers(NodeView view)
     {

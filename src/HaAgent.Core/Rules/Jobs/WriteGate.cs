@@ -107,7 +107,8 @@ internal static class WriteGate
 
     private static Decision? CheckOtherWriters(NodeView view)
     {
-        var other = OtherWriters.FindObstacle(view, GetWriterCheck(view), leader: view.Cluster?.Sync.Leader);
+        var previous = view.Cluster?.Sync.Leader == view.Self ? view.Cluster?.DeposedLeader : view.Cluster?.Sync.Leader;
+        var other = OtherWriters.FindObstacle(view, GetWriterCheck(view), previous);
         return other is { NeedsPoll: true }
             ? Candidates.PollOthers(view)
             : ReleaseLockIfIneligible(view, other?.ToReason(view.At));
@@ -116,7 +117,7 @@ internal static class WriteGate
     private static WriterCheck GetWriterCheck(NodeView view) =>
         view.State.Leadership.Origin switch
         {
-            LockOrigin.EarlyTakeover when EarlyTakeoverPolicy.IsRequiredStandby(view) => WriterCheck.EarlyTakeover,
+            _ when EarlyTakeoverPolicy.HasTakenOver(view) => WriterCheck.EarlyTakeover,
             LockOrigin.Inherited or LockOrigin.EarlyTakeover => ElectionRules.GetWriterCheck(view),
             _ => WriterCheck.Elected,
         };
