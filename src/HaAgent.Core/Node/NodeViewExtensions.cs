@@ -193,21 +193,15 @@ internal static class NodeViewExtensions
     public static bool HasGuardFailedToStart(this NodeView view) =>
         view.Guard.MissingSince is { } since && view.At >= since + GuardStartTimeout;
 
-    /// <summary>
-    /// Checks that the lease guard and any required watchdog would stop the server if this agent froze.
-    /// </summary>
-    /// <returns>The reason why the server would not be stopped; null if the check passes.</returns>
-    public static Reason? CheckGuard(this NodeView view)
-    {
-        if (view.HasGuardFailedToStart())
-        {
-            return ReasonId.GuardUnavailable;
-        }
+    /// <summary>Returns whether the lease guard is missing, but is still worth waiting for.</summary>
+    public static bool IsGuardStarting(this NodeView view) =>
+        view.Guard.MissingSince is not null && !view.HasGuardFailedToStart();
 
-        return view.Guard.WatchdogProblem is { } problem
+    /// <summary>Returns why a required watchdog would not reset this host; null if it would, or is optional.</summary>
+    public static Reason? CheckWatchdog(this NodeView view) =>
+        view.Guard.WatchdogProblem is { } problem
             ? new Reason(ReasonId.WatchdogUnusable, new Facts { Text = problem })
             : null;
-    }
 
     /// <summary>Returns whether it is time for the next attempt to renew or acquire the lock.</summary>
     public static bool IsRenewalDue(this NodeView view) => view.At >= view.State.Leadership.RenewAt;

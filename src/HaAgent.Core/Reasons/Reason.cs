@@ -80,7 +80,6 @@ public enum ReasonId
     LockNotConfirmed,
     FencingInProgress,
     GuardFired,
-    GuardUnavailable,
     GuardStarting,
     WatchdogUnusable,
     DcsUnavailable,

@@ -48,8 +48,6 @@ public static class ReasonText
                 "fencing: PostgreSQL is running as primary, but its leader lock could not be confirmed in time",
             GuardFired =>
                 "the lease guard terminated PostgreSQL because the agent missed its deadline; waiting for the processes to exit and the leader lock to be released",
-            GuardUnavailable =>
-                "the lease guard is not running and could not be started, so this node must not accept writes",
             GuardStarting => "waiting for the lease guard to start before this node can become leader",
             WatchdogUnusable =>
                 $"Watchdog device is not usable: {facts.Text}; watchdog.mode is 'required', so this node must not lead",

@@ -48,12 +48,6 @@ internal static class ConditionText
         "lost with the leader's host",
         "a majority of the DCS servers on other hosts"
     );
-    public static readonly FailedCondition GuardUnavailable = new(
-        GetRule(PreconditionRules.WaitForGuard).Id,
-        "lease guard",
-        "not running",
-        "running"
-    );
 
     public static FailedCondition NoPosition(MemberReport report) =>
         new(

@@ -94,14 +94,11 @@ public sealed record LocalKnowledge(
                 );
 
         // The reader of the response sees for itself whether there is a position, and its information is newer.
-        var conditions = reasons
+        return reasons
             .Where(found =>
                 found.Reason.Id is not (ReasonId.PositionUnknown or ReasonId.PollingPeers or ReasonId.WaitingForPeers)
             )
             .Select(found => ConditionText.Describe(view, found.Rule, found.Reason));
-        return view.Settings.Standby is null && view.HasGuardFailedToStart()
-            ? conditions.Prepend(ConditionText.GuardUnavailable)
-            : conditions;
     }
 
     /// <remarks>After a rollback of the DCS, the required votes depend on the node record.</remarks>

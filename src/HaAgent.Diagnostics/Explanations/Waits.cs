@@ -171,9 +171,7 @@ internal static class Waits
             ReadingWalEnd or DirectoryUnreadable => new WaitEnd.Action(
                 "the data directory is read again, and the lock is released if that fails"
             ),
-            GuardStarting or GuardUnavailable => new WaitEnd.Action(
-                "the lease guard is started again, and another member may lead"
-            ),
+            GuardStarting => new WaitEnd.Deadline("20 s; the node then continues without the lease guard"),
             GuardFired or KilledProcessesRemain or WaitingForServerExit => new WaitEnd.Action(
                 "the processes are killed, and the lock is released even if they cannot exit"
             ),

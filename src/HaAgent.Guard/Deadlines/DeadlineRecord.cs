@@ -67,12 +67,12 @@ public sealed unsafe class DeadlineRecord : IDisposable
     private const int PathOffset = 512;
     private const int MaxPathLength = Length - PathOffset - sizeof(int);
 
-    private readonly SafeFileHandle _handle;
+    private readonly SafeFileHandle? _handle;
     private readonly MemoryMappedFile _file;
     private readonly MemoryMappedViewAccessor _view;
     private readonly byte* _bytes;
 
-    private DeadlineRecord(SafeFileHandle handle, MemoryMappedFile file, string path)
+    private DeadlineRecord(SafeFileHandle? handle, MemoryMappedFile file, string path)
     {
         _handle = handle;
         _file = file;
@@ -157,6 +157,10 @@ public sealed unsafe class DeadlineRecord : IDisposable
         return record;
     }
 
+    /// <summary>Creates a disarmed record that has no file, for an agent that must run without a guard.</summary>
+    public static DeadlineRecord CreateInMemory() =>
+        new(handle: null, MemoryMappedFile.CreateNew(mapName: null, Length), path: "");
+
     /// <summary>Opens an existing record for the guard.</summary>
     /// <exception cref="IOException">
     /// The file is missing or invalid, or belongs to another boot or protocol version.
@@ -206,7 +210,7 @@ public sealed unsafe class DeadlineRecord : IDisposable
             return false;
         }
 
-        if (deadline < GuardLastCheckAt + GuardCheckInterval)
+        if (_handle is not null && deadline < GuardLastCheckAt + GuardCheckInterval)
         {
             // The guard's next periodic check would be too late. Touching the file wakes the guard through inotify.
             File.SetLastWriteTimeUtc(_handle, DateTime.UtcNow);

@@ -18,9 +18,9 @@ namespace HaAgent.Hosting.AgentProcess;
 /// </remarks>
 internal sealed class InstanceLock : IDisposable
 {
-    private readonly SafeFileHandle _file;
+    private readonly SafeFileHandle? _file;
 
-    private InstanceLock(SafeFileHandle file) => _file = file;
+    private InstanceLock(SafeFileHandle? file) => _file = file;
 
     /// <exception cref="ConfigurationException">
     /// Another process manages this data directory, or the run directory cannot be used.
@@ -28,7 +28,12 @@ internal sealed class InstanceLock : IDisposable
     public static InstanceLock Acquire(string runDirectory, string dataDirectory)
     {
         var path = Path.Join(runDirectory, $"agent-{DataDirectoryKey.Compute(dataDirectory)}.lock");
-        EnsureLockFile(path, runDirectory);
+        if (!TryEnsureLockFile(path, runDirectory))
+        {
+            // No agent holds a lock on a file that does not exist, and a full disk must not prevent the start.
+            return new InstanceLock(file: null);
+        }
+
         var file = new SafeFileHandle(
             Libc.open(path, Libc.O_RDWR | Libc.O_CREAT | Libc.O_CLOEXEC, Libc.S_IRUSR | Libc.S_IWUSR),
             ownsHandle: true
@@ -58,13 +63,19 @@ internal sealed class InstanceLock : IDisposable
         return new InstanceLock(file);
     }
 
-    public void Dispose() => _file.Dispose();
+    public void Dispose() => _file?.Dispose();
 
-    private static void EnsureLockFile(string path, string runDirectory)
+    /// <returns>False if there is no room for the file.</returns>
+    private static bool TryEnsureLockFile(string path, string runDirectory)
     {
         try
         {
             OwnedFile.EnsureExists(path);
+            return true;
+        }
+        catch (IOException e) when (e.HResult == Libc.ENOSPC)
+        {
+            return false;
         }
         catch (IOException e)
         {

@@ -37,7 +37,7 @@ internal static partial class GuardLog
     [LoggerMessage(
         EventId = 6105,
         Level = LogLevel.Error,
-        Message = "Lease guard was not ready within {Took:0.#} s: retrying. This node cannot be the leader without a lease guard"
+        Message = "Lease guard was not ready within {Took:0.#} s: retrying"
     )]
     public static partial void StartTimedOut(ILogger logger, double took);
 
@@ -48,11 +48,7 @@ internal static partial class GuardLog
     )]
     public static partial void OtherGuardTerminated(ILogger logger, int pid);
 
-    [LoggerMessage(
-        EventId = 6106,
-        Level = LogLevel.Error,
-        Message = "Lease guard could not be started: {Problem}. This node cannot be the leader without a lease guard"
-    )]
+    [LoggerMessage(EventId = 6106, Level = LogLevel.Error, Message = "Lease guard could not be started: {Problem}")]
     public static partial void StartFailed(ILogger logger, string problem);
 
     [LoggerMessage(

@@ -75,6 +75,9 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
     /// <summary>Resets the host if neither the agent nor the guard process can stop PostgreSQL in time.</summary>
     public Watchdog Watchdog { get; }
 
+    /// <summary>When the agent started, if a guard is wanted but there is no file for it; otherwise null.</summary>
+    private Instant? UnavailableSince { get; init; }
+
     public GuardReading Latest
     {
         get
@@ -83,10 +86,10 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
             return new GuardReading(
                 hasFired,
                 IsServerGone: hasFired && _serverProcesses.IsEmpty(),
-                _supervisor?.MissingSince
+                _supervisor?.MissingSince ?? UnavailableSince
             )
             {
-                IsOff = _supervisor is null,
+                IsOff = _supervisor is null && UnavailableSince is null,
                 FiredBeforeStartup = _firedBeforeStartup,
                 IsWatchdogActive = Watchdog.IsActive,
                 WatchdogProblem = Watchdog.Problem,
@@ -109,7 +112,8 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
     )
     {
         var dataDirectory = PostgresSchema.DataDirectory.Read(configuration);
-        var deadlineRecord = OpenDeadlineRecord(runDirectory, dataDirectory);
+        var sharedRecord = OpenDeadlineRecord(runDirectory, dataDirectory);
+        var deadlineRecord = sharedRecord ?? DeadlineRecord.CreateInMemory();
         var watchdog = new Watchdog(
             WatchdogOptions.Read(configuration),
             deviceMayBeRunning: deadlineRecord.State != DeadlineState.Disarmed,
@@ -121,6 +125,15 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
         if (!FencingSchema.IsGuardEnabled.Read(configuration))
         {
             return new LeaseGuard(deadlineRecord, dataDirectory, supervisor: null, watchdog);
+        }
+
+        if (sharedRecord is null)
+        {
+            GuardLog.StartFailed(log, $"the run directory {runDirectory} is full");
+            return new LeaseGuard(deadlineRecord, dataDirectory, supervisor: null, watchdog)
+            {
+                UnavailableSince = Instant.Now(clock),
+            };
         }
 
         var supervisor = new GuardSupervisor(deadlineRecord, new GuardLauncher(log), clock, log);
@@ -184,19 +197,24 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
     }
 
     /// <summary>Opens or creates the deadline record of a data directory.</summary>
+    /// <returns>Null if there is no room for a new record.</returns>
     /// <exception cref="ConfigurationException">The run directory is not writable.</exception>
-    internal static DeadlineRecord OpenDeadlineRecord(string runDirectory, string dataDirectory)
+    internal static DeadlineRecord? OpenDeadlineRecord(string runDirectory, string dataDirectory)
     {
         try
         {
             return DeadlineRecord.Open(runDirectory, dataDirectory);
+        }
+        catch (IOException e) when (e.HResult == Libc.ENOSPC)
+        {
+            return null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new ConfigurationException(
                 "haagent.run_dir",
                 runDirectory,
-                $"the lease guard's deadline cannot be written there ({e.Message.TrimEnd('.')}). Free up disk space, make sure that the user running haagent owns this directory and its files, or choose another directory."
+                $"the lease guard's deadline cannot be written there ({e.Message.TrimEnd('.')}). Make sure that the user running haagent owns this directory and its files, or choose another directory."
             );
         }
     }

@@ -228,7 +228,6 @@ internal static class CauseLinks
         [RepairFailing] = [ServerDown, NotCandidate],
         [CannotLead] = [NotCandidate],
         [DcsAbandoned] = [ServerDown, NotCandidate],
-        [GuardMissing] = [NotCandidate],
         [WalRemoved] = [ReplicationStalled, StartupStalled, NotStreaming, ServerDown],
         [WalMismatch] = [NoFailoverCandidate, ReplicationStalled, StartupStalled, NotStreaming, ServerDown],
         [ReplicationFailed] = [ReplicationStalled, StartupStalled, NotStreaming, ServerDown],

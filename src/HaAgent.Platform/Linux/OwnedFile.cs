@@ -56,7 +56,7 @@ public static class OwnedFile
         var error = Marshal.GetLastPInvokeError();
         if (error != Libc.EEXIST)
         {
-            throw new IOException($"{path} cannot be created: {Marshal.GetPInvokeErrorMessage(error)}.");
+            throw new IOException($"{path} cannot be created: {Marshal.GetPInvokeErrorMessage(error)}.", error);
         }
 
         if (!IsOwnedRegularFile(path))

@@ -24,7 +24,7 @@ internal sealed class JobRunner(
 {
     private const string StandbyClusterMessage =
         "standby_cluster is set, so no server of this cluster may accept writes";
-    private const string NoGuardMessage = "the lease guard is not running, has fired, or its deadline has passed";
+    private const string NoGuardMessage = "the lease guard has fired, or its deadline has passed";
 
     private CancellationTokenSource? _cancellation;
     private TaskCompletionSource<bool>? _permission;
@@ -220,10 +220,7 @@ internal sealed class JobRunner(
     private bool TryArmGuard(JobSpec spec)
     {
         var command = GetGuardCommand();
-        if (
-            command is LeaseGuardCommand.Arm arm
-            && (arm.Deadline <= Instant.Now(loop.Clock) || guard.Latest.MissingSince is not null)
-        )
+        if (command is LeaseGuardCommand.Arm arm && arm.Deadline <= Instant.Now(loop.Clock))
         {
             return false;
         }

@@ -187,8 +187,10 @@ internal static class NodeProblem
 
         if (view.HasGuardFailedToStart())
         {
-            const string Cause = "the lease guard is not running, so this member cannot be the leader";
-            yield return GuardMissing.Critical(Cause, RetryAdvice, AdviceCommands.ShowAgentLog());
+            const string Cause =
+                "the lease guard is not running, so nothing would stop a primary here if its agent failed";
+            const string Advice = "Remove the cause. If the run directory was full, then restart the agent.";
+            yield return GuardMissing.Critical(Cause, Advice, AdviceCommands.ShowAgentLog());
         }
 
         if (

@@ -368,7 +368,6 @@ internal sealed class Cycle(
                         or ReasonId.PromotionFailed
                         or ReasonId.PrePromoteFailed
                         or ReasonId.GuardFired
-                        or ReasonId.GuardUnavailable
                         or ReasonId.WatchdogUnusable
                         or ReasonId.DirectoryEmptyWhileLeading
                         or ReasonId.DirectoryInvalidWhileLeading

@@ -160,15 +160,13 @@ public class RuleInvariantTests
         );
 
     [Fact]
-    public void NeverBecomesPrimary_WithoutGuard() => // Invariant S1
+    public void NeverBecomesPrimary_WhileGuardIsStarting() =>
         ForEachRandomView(
             (seed, view) =>
             {
                 var modified = view with
                 {
                     Settings = view.Settings with { Pause = false },
-                    // During a procedure, the job runner checks for the guard instead of the rules.
-                    State = view.State.With(new() { Procedure = null }),
                     Guard = GuardReading.Watching with { MissingSince = view.At },
                 };
                 var decision = Decider.Decide(modified).Decision;

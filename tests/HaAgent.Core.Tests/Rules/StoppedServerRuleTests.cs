@@ -107,14 +107,14 @@ public class StoppedServerRuleTests
     /// The server was fenced during a handover because the lease guard was missing, and this node still holds the lock.
     /// </summary>
     [Fact]
-    public void PublishesFinalLsn_WhenReleasingWithoutGuard() =>
+    public void PublishesFinalLsn_WhenReleasingWithoutWatchdog() =>
         Assert.Equal(
             Given.DefaultLsn,
             Given
                 .Stopped("a")
                 .WithDirectory(Crashed)
                 .WithLease(TimeSpan.Zero)
-                .WithGuard(g => g with { MissingSince = Given.Now - TimeSpan.FromSeconds(20) })
+                .WithoutWatchdog()
                 .WithState(s =>
                     s.With(
                         new()
@@ -131,7 +131,7 @@ public class StoppedServerRuleTests
                         }
                     )
                 )
-                .AssertDecision<Decision.ReleaseLock>(ReasonId.GuardUnavailable)
+                .AssertDecision<Decision.ReleaseLock>(ReasonId.WatchdogUnusable)
                 .FinalPosition
         );
 

@@ -112,10 +112,7 @@ internal sealed class AvailabilityChecker(SimCluster cluster, InvariantJudge jud
         || node.Server.Instance
             is { Postmaster.IsFrozen: true }
                 or { IsInRecovery: false, CanServeNewConnections: false }
-        || node
-            is { Server.Directory.IsMovedAway: true }
-                or { Guard.CannotStart: true }
-                or { Guard.Process.IsFrozen: true };
+        || node is { Server.Directory.IsMovedAway: true } or { Guard.Process.IsFrozen: true };
 
     private bool CanRenewLease(SimNode node)
     {

@@ -190,7 +190,6 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantJudge judge)
         node
             is {
                 IsDown: false,
-                Guard.CannotStart: false,
                 Agent.Process.IsFrozen: false,
                 Host: { IsFrozen: false, AcceptsRestRequests: true },
                 Server:

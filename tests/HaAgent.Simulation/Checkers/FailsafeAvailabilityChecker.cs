@@ -59,8 +59,7 @@ internal sealed class FailsafeAvailabilityChecker(
                 IsDown: false,
                 Host: { IsFrozen: false, AcceptsRestRequests: true },
                 Agent.Process.IsFrozen: false,
-                Server.Faults.IsDiskHung: false,
-                Guard.CannotStart: false
+                Server.Faults.IsDiskHung: false
             };
 
     private bool CanReachAllMembers(SimNode node) =>

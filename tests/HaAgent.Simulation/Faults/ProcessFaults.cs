@@ -187,7 +187,7 @@ internal static class ProcessFaults
     }
 
     /// <summary>
-    /// Kills the leader's guard and prevents its restart. A primary must not run without a guard for long.
+    /// Kills the leader's guard and prevents its restart. The primary must keep running.
     /// </summary>
     private static ActiveFault? DisableGuard(FaultContext context)
     {

@@ -34,8 +34,7 @@ internal static class DecisionCatalog
             LeaderKeyMissing,
             LeaseAboutToExpire,
             LockNotConfirmed,
-            GuardFired,
-            GuardUnavailable
+            GuardFired
         ),
         .. Kinds<Decision.AcquireLock>(AcquiringAsRequestedCandidate, AcquiringAsBestCandidate),
         .. Kinds<Decision.RejectRequest>(RequestRejected),
@@ -169,7 +168,6 @@ internal static class DecisionCatalog
         .. Kinds<Decision.ReleaseLock>(ReplacedByEarlyTakeover),
         .. Kinds<Decision.AcquireLock>(AcquiringAsPrimary),
         .. Kinds<Decision.ReleaseLock>(
-            GuardUnavailable,
             DataDiverged,
             LockHeldDuringRepair,
             DirectoryReplacedWhileLeading,
@@ -184,7 +182,6 @@ internal static class DecisionCatalog
             ShutdownReleasingLock
         ),
         .. Kinds<Decision.Wait>(
-            GuardUnavailable,
             DirectoryInvalid,
             SystemIdMismatchInPause,
             BootstrapStillStarting,

@@ -29,7 +29,7 @@ internal static class BootstrapRules
         new("B60", "Wait until the DCS is available and the new server has finished starting.", WaitUntilReady),
         new("B70", "Write the system identifier of the new cluster to the DCS.", WriteSystemId),
         new("B80", "Write the initial dynamic configuration to the DCS.", WriteInitialConfig),
-        new("B90", "Create the first leader key as soon as the lease guard is running.", CreateLeaderKey),
+        new("B90", "Create the first leader key after waiting for the lease guard to start.", CreateLeaderKey),
     ];
 
     private static Decision? StopAfterFailure(NodeView view)
@@ -118,13 +118,8 @@ internal static class BootstrapRules
             ? new WriteConfig(cluster.ConfigVersion, ReasonId.RegisteringCluster)
             : null;
 
-    private static Decision? CreateLeaderKey(NodeView view)
-    {
-        // Once the leader key exists, this server is an ordinary primary, which must not run without a lease guard.
-        return view.Guard.MissingSince is not null
-            ? new Wait(ReasonId.GuardUnavailable)
-            : new CreateFirstLock(ReasonId.ClusterInitialized);
-    }
+    private static Decision? CreateLeaderKey(NodeView view) =>
+        view.IsGuardStarting() ? new Wait(ReasonId.GuardStarting) : new CreateFirstLock(ReasonId.ClusterInitialized);
 
     private static bool HasFailed(NodeView view) => view.State.Procedure is Bootstrap { Step: BootstrapStep.Failed };
 }

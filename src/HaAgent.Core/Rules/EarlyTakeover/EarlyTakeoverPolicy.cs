@@ -208,6 +208,12 @@ internal static class EarlyTakeoverPolicy
             return $"{view.Self} does not respond as a primary";
         }
 
+        // If the agent died too, a deposed primary would never be stopped.
+        if (view.HasGuardFailedToStart())
+        {
+            return $"the lease guard of {view.Self} is not running";
+        }
+
         var sync = cluster.Sync;
         if (sync.Quorum != 0 || sync.Voters.IsEmpty || sync.Leader != view.Self)
         {

@@ -36,8 +36,8 @@ internal static class AbandonedBranch
     /// <summary>Returns whether this replica must omit its position from REST responses during an election.</summary>
     /// <remarks>
     /// A replica omits its position if it has diverged. Outside a standby cluster, a replica also omits its position if
-    /// it has missed a promotion or if its lease guard has failed to start. Such a replica will not acquire the lock,
-    /// so the other candidates must not yield to it.
+    /// it has missed a promotion. Such a replica will not acquire the lock, so the other candidates must not yield to
+    /// it.
     /// </remarks>
     public static bool MustWithholdPosition(NodeView view)
     {
@@ -46,8 +46,7 @@ internal static class AbandonedBranch
             return false;
         }
 
-        return view.HasDiverged()
-            || (view.Settings.Standby is null && (HasMissedPromotion(view) || view.HasGuardFailedToStart()));
+        return view.HasDiverged() || (view.Settings.Standby is null && HasMissedPromotion(view));
     }
 
     /// <summary>

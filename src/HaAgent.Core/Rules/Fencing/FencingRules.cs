@@ -58,11 +58,7 @@ internal static class FencingRules
         ),
         Rule.Automatic("F50", "Fence a primary that has no valid lease.", FenceIfAuthorityExpired),
         Rule.Automatic("F60", "Fence the primary shortly before its lease expires.", FenceBeforeLeaseExpires),
-        Rule.Automatic(
-            "F70",
-            "Fence the primary if the lease guard or a required watchdog is unavailable.",
-            FenceIfUnguarded
-        ),
+        Rule.Automatic("F70", "Fence the primary if a required watchdog is unavailable.", FenceWithoutWatchdog),
         Rule.Automatic(
             "F90",
             "Stop a server whose promotion makes no progress, and keep the lock for one more attempt.",
@@ -208,15 +204,14 @@ internal static class FencingRules
         );
     }
 
-    private static Decision? FenceIfUnguarded(NodeView view)
+    private static Decision? FenceWithoutWatchdog(NodeView view)
     {
         if (!IsSubjectToFencing(view))
         {
             return null;
         }
 
-        // Without a guard, nothing would stop PostgreSQL if the agent froze or died.
-        return view.CheckGuard() is { } reason ? new Fence(view.Authority.GuardAt, reason) : null;
+        return view.CheckWatchdog() is { } reason ? new Fence(view.Authority.GuardAt, reason) : null;
     }
 
     private static Decision? FenceIfPromotionStalled(NodeView view)

@@ -160,9 +160,9 @@ internal static class HandoverRules
             return null;
         }
 
-        if (!view.IsPaused() && view.CheckGuard() is { } guardProblem)
+        if (!view.IsPaused() && view.CheckWatchdog() is { } watchdogProblem)
         {
-            return Release(view, handover, guardProblem);
+            return Release(view, handover, watchdogProblem);
         }
 
         // A manual failover does not return to a faulty disk because the candidate lags.

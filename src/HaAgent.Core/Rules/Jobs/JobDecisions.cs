@@ -41,9 +41,9 @@ internal static class JobDecisions
             );
         }
 
-        if (view.Guard.MissingSince is not null && !view.IsPaused())
+        if (view.IsGuardStarting() && !view.IsPaused())
         {
-            return new Wait(ReasonId.GuardUnavailable);
+            return new Wait(ReasonId.GuardStarting);
         }
 
         var precedingStep = WaitIfLeaseEndsSoon(view) ?? WriteGate.CheckBeforeStart(view);

@@ -81,9 +81,7 @@ internal static class PromotionRules
             return true;
         }
 
-        return view.IsPaused()
-            ? !view.IsRequestedCandidate() && IsAnotherMemberPrimary(view)
-            : view.HasGuardFailedToStart();
+        return view.IsPaused() && !view.IsRequestedCandidate() && IsAnotherMemberPrimary(view);
     }
 
     private static Decision? WaitForPromotion(NodeView view)

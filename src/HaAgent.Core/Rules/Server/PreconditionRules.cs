@@ -29,14 +29,10 @@ internal static class PreconditionRules
             "After the lease guard has fired, wait until PostgreSQL is gone and the leader lock is released.",
             WaitAfterGuardFired
         ),
-        Rule.Automatic(
-            "G04",
-            "Release the leader lock if the lease guard or a required watchdog is unavailable.",
-            ReleaseIfUnguarded
-        ),
+        Rule.Automatic("G04", "Release the leader lock if a required watchdog is unavailable.", ReleaseWithoutWatchdog),
         Rule.Automatic(
             "G06",
-            "Wait for the lease guard to start before joining an election or becoming primary.",
+            "Wait up to 20 s for the lease guard to start before joining an election or becoming primary.",
             WaitForGuard
         ),
         Rule.Automatic("G18", "Fence a primary whose data directory has disappeared.", FenceIfDirectoryEmpty),
@@ -89,15 +85,15 @@ internal static class PreconditionRules
     private static Decision? WaitAfterGuardFired(NodeView view) =>
         view.Guard.HasFired ? new Wait(ReasonId.GuardFired) : null;
 
-    private static Decision? ReleaseIfUnguarded(NodeView view)
+    private static Decision? ReleaseWithoutWatchdog(NodeView view)
     {
-        // A standby cluster accepts no writes and needs no guard. Rule F70 handles a running primary.
+        // A standby cluster accepts no writes and needs no watchdog. Rule F70 handles a running primary.
         if (view.Settings.Standby is not null || view.MayBeWritable() || IsHandingOver(view))
         {
             return null;
         }
 
-        if (!view.HasLease() || view.CheckGuard() is not { } reason)
+        if (!view.HasLease() || view.CheckWatchdog() is not { } reason)
         {
             return null;
         }
@@ -106,14 +102,14 @@ internal static class PreconditionRules
         return new ReleaseLock(finalPosition, view.Settings.Ttl, reason);
     }
 
-    internal static Decision? WaitForGuard(NodeView view)
+    private static Decision? WaitForGuard(NodeView view)
     {
-        if (view.Settings.Standby is not null || view.Guard.MissingSince is null || IsHandingOver(view))
+        if (view.Settings.Standby is not null || !view.IsGuardStarting() || IsHandingOver(view))
         {
             return null;
         }
 
-        // Rule F70 handles a primary. A server in recovery must wait here even if the node state still records it as a
+        // A primary keeps running. A server in recovery must wait here even if the node state still records it as a
         // primary.
         if (view.MayBeWritable() && !view.IsReplica())
         {

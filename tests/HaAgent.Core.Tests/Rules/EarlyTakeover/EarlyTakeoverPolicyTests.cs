@@ -105,6 +105,14 @@ public class EarlyTakeoverPolicyTests
     }
 
     [Fact]
+    public void LeaderWithholdsConsent_WithoutGuard()
+    {
+        var leader = Leader(sql => sql).WithGuard(g => g with { MissingSince = Given.Now - TimeSpan.FromSeconds(20) });
+
+        Assert.Equal("the lease guard of a is not running", EarlyTakeoverPolicy.GetStatus(leader));
+    }
+
+    [Fact]
     public void StandbyPublishesItsLogicalSlot()
     {
         var view = Given.Replica().WithSettings(s => s with { EarlyTakeover = EarlyTakeoverMode.On }).Build();

@@ -79,7 +79,7 @@ internal static class DataDirectoryExamples
             Bootstrapping(Given.Primary(), BootstrapStep.WritingKeys, Given.SystemId)
         ),
         Expect<Decision.Wait>(
-            ReasonId.GuardUnavailable,
+            ReasonId.GuardStarting,
             "The new cluster is registered, and the lease guard is not running yet",
             Bootstrapping(Given.Primary(), BootstrapStep.WritingKeys, Given.SystemId)
                 .WithCluster(c => c with { Config = new("{}", new(1)) })
@@ -104,12 +104,11 @@ internal static class DataDirectoryExamples
             "The lease guard has fired, and the DCS is unavailable",
             Given.Stopped().WithDcsUnavailable().WithGuard(g => g with { HasFired = true, IsServerGone = true })
         ),
-        Expect<Decision.ReleaseLock>(
-            ReasonId.GuardUnavailable,
-            "This node has acquired the lock and cannot start a lease guard",
-            Given
-                .Replica("a")
-                .WithLease(TimeSpan.Zero)
+        Expect<Decision.CreateFirstLock>(
+            ReasonId.ClusterInitialized,
+            "The new cluster is registered, and the lease guard cannot be started",
+            Bootstrapping(Given.Primary(), BootstrapStep.WritingKeys, Given.SystemId)
+                .WithCluster(c => c with { Config = new("{}", new(1)) })
                 .WithGuard(g => g with { MissingSince = Given.Now - TimeSpan.FromSeconds(20) })
         ),
         Expect<Decision.ReleaseLock>(

@@ -90,8 +90,8 @@ internal static class FencingAndRenewalExamples
                 .WithLease(TimeSpan.FromSeconds(24))
                 .WithJob(new JobSpec.StopForHandover(new("b"), false, false, default))
         ),
-        Expect<Decision.Fence>(
-            ReasonId.GuardUnavailable,
+        Expect<Decision.Wait>(
+            ReasonId.Leading,
             "The primary's lease guard has been missing for 20 seconds",
             Given.Primary().WithGuard(g => g with { MissingSince = Given.Now - TimeSpan.FromSeconds(20) })
         ),

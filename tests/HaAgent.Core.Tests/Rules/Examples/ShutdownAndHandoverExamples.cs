@@ -183,11 +183,9 @@ internal static class ShutdownAndHandoverExamples
             WithHandover(Given.Stopped("a")).WithPeer("b", FinalLsn.Value)
         ),
         Expect<Decision.ReleaseLock>(
-            ReasonId.GuardUnavailable,
-            "No candidate confirmed in time, and the lease guard cannot be started",
-            WithHandover(Given.Stopped("a"), downFor: ConfirmationTimeout)
-                .WithUnreachablePeer("b")
-                .WithGuard(g => g with { MissingSince = Given.Now - TimeSpan.FromSeconds(20) })
+            ReasonId.WatchdogUnusable,
+            "No candidate confirmed in time, and the required watchdog is unusable",
+            WithHandover(Given.Stopped("a"), downFor: ConfirmationTimeout).WithUnreachablePeer("b").WithoutWatchdog()
         ),
         Expect<Decision.Wait>(
             ReasonId.WriteGatePollingMembers,
@@ -197,7 +195,7 @@ internal static class ShutdownAndHandoverExamples
                 .WithState(s => s.With(new() { PollingSince = Given.Now }))
         ),
         Expect<Decision.Wait>(
-            ReasonId.GuardUnavailable,
+            ReasonId.GuardStarting,
             "No candidate confirmed in time, and the lease guard is being restarted",
             WithHandover(Given.Stopped("a"), downFor: ConfirmationTimeout)
                 .WithUnreachablePeer("b")
