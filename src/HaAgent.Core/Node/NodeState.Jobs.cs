@@ -145,12 +145,10 @@ public sealed partial record NodeState
                 ended.At
             ),
             (JobSpec.Rewind, JobResult.Rewound result) => ApplyRewindResult(ended.Settings, result.Outcome, ended.At),
-            (JobSpec.Discard discard, JobResult.Done) => this with
+            (JobSpec.Discard, JobResult.Done) => this with
             {
                 Divergence = Divergence.WithDirectoryRemoved(),
                 Server = Server.WithoutRepairBackoff(),
-                HasAbandonedBootstrap = discard.Reason == DiscardReason.CreationFailed,
-                AbandonedInitializeVersion = DcsVersion.Absent,
             },
             _ => RecordRepairFailure(ended.At),
         };

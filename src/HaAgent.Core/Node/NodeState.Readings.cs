@@ -47,7 +47,7 @@ public sealed partial record NodeState
         (state, view) => state.TrackDataRollback(view),
         (state, view) => state.TrackRecovery(view),
         (state, view) => state.ApplyDcsSnapshot(view),
-        (state, view) => state.TrackAbandonedInitializeKey(view.Cluster),
+        (state, view) => state.RecordFirstInitializeVersion(view.Cluster),
         (state, view) => state.TrackMembership(view),
         // The conclusions from all of the above.
         (state, view) => state.TrackPlannedStop(view),
@@ -430,29 +430,9 @@ public sealed partial record NodeState
         return progress.WithDistrustedStandbys(distrusted, view.Cluster?.Sync, view.Self);
     }
 
-    /// <summary>
-    /// Tracks the initialize key of this node's failed bootstrap, so that the rules can delete the key. If the key's
-    /// version changes, the key belongs to another node and must not be deleted.
-    /// </summary>
-    private NodeState TrackAbandonedInitializeKey(ClusterState? cluster)
-    {
-        if (!HasAbandonedBootstrap || cluster is null)
-        {
-            return this;
-        }
-
-        var isSameKey =
-            AbandonedInitializeVersion == DcsVersion.Absent || AbandonedInitializeVersion == cluster.InitializeVersion;
-        return cluster.Initialize == "" && isSameKey
-            ? this with
-            {
-                AbandonedInitializeVersion = cluster.InitializeVersion,
-            }
-            : this with
-            {
-                HasAbandonedBootstrap = false,
-            };
-    }
+    /// <summary>Only an initialize key that existed at the start can be that of the previous agent.</summary>
+    private NodeState RecordFirstInitializeVersion(ClusterState? cluster) =>
+        InitializeVersionAtStart is null ? this with { InitializeVersionAtStart = cluster?.InitializeVersion } : this;
 
     /// <summary>
     /// Tracks the remote primary of a standby cluster. A change of the remote primary invalidates the result of the

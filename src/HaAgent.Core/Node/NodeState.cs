@@ -82,17 +82,8 @@ public sealed partial record NodeState
     /// <summary>The candidates of a switchover request whose replay was behind while another one was ready.</summary>
     public (DcsVersion Request, ImmutableArray<NodeName> Names)? PassedOver { get; internal init; }
 
-    /// <summary>
-    /// Whether this agent has removed a data directory that it failed to create. If the failed creation was a
-    /// bootstrap, the <c>/initialize</c> key that this node wrote is obsolete and must be deleted.
-    /// </summary>
-    public bool HasAbandonedBootstrap { get; internal init; }
-
-    /// <summary>
-    /// The version of the initialize key of the abandoned bootstrap, or <see cref="DcsVersion.Absent"/> if the key has
-    /// not been read yet.
-    /// </summary>
-    public DcsVersion AbandonedInitializeVersion { get; internal init; }
+    /// <summary>The version of the initialize key in this agent's first reading of the DCS; null before that.</summary>
+    public DcsVersion? InitializeVersionAtStart { get; internal init; }
 
     /// <summary>The scheduled restart, or null.</summary>
     public ScheduledRestart? ScheduledRestart { get; internal init; }

@@ -86,7 +86,8 @@ public static class ReasonText
             DirectoryReplacedWhileLeading =>
                 "released leader key: the data directory has been replaced (by a mount or a copy) since PostgreSQL ran, and may lack acknowledged commits",
             DirectoryEmptyWhileLeading => "released leader key voluntarily as data dir empty and currently leader",
-            DirectoryIncomplete => "removing a data directory whose creation was interrupted",
+            DirectoryIncomplete =>
+                $"PostgreSQL must not run, because the creation of the data directory was interrupted; run haagentctl reinit <cluster> {self}",
             Held => "a restore or a major upgrade is replacing the data",
             DcsAbandoned => "the cluster was recovered with another etcd, so PostgreSQL must not run under this one",
             GenerationMissed =>

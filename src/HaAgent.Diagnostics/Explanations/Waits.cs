@@ -207,6 +207,7 @@ internal static class Waits
             NoFailoverTag or WatchdogUnusable or UnsupportedSettings => ExcludedBySettings,
             DirectoryInvalid
             or DirectoryDamaged
+            or DirectoryIncomplete
             or DivergedNeedsReinit
             or RewindFailed
             or NewerHistoryKept

@@ -58,9 +58,9 @@ public interface IServerData : IServerProbe
 
     /// <summary>
     /// Removes the data directory. With <see cref="DiscardReason.CreationFailed"/>, the directory is renamed with the
-    /// suffix <c>.failed</c> instead if a server might have accepted connections with it. With any other reason, the
-    /// files are moved aside, where possible, until the replacement streams. They are copied instead if the
-    /// replacement's first method reuses them.
+    /// suffix <c>.failed</c> instead if a server might have accepted connections with it, and the step fails if an
+    /// earlier agent left a control file there. With any other reason, the files are moved aside, where possible, until
+    /// the replacement streams. They stay in place if the replacement's first method reuses them.
     /// </summary>
     /// <param name="replacement">How the new data will be created; null for the same system and methods.</param>
     Task<StepResult> DiscardDataDirectoryAsync(

@@ -452,6 +452,11 @@ internal static class NodeProblem
                 .WithDetail((view.Postgres.Directory as DataDirectory.Foreign)?.Detail);
         }
 
+        if (view.Job is null && view.State.Procedure is null && view.Directory() is { IsUnfinished: true })
+        {
+            return AdviseReinit("the creation of the data directory was interrupted (docs/operate/operations.md)");
+        }
+
         if (view.Postgres.IsWalSaveBlocked && !view.IsRunning())
         {
             const string Cause = "the repair waits, because it would destroy WAL that cannot be saved";

@@ -41,23 +41,15 @@ public class NodeStateTransitionTests
     /// If this node mistook another node's initialize key for its own and deleted it, a third node could bootstrap a
     /// second cluster.
     /// </summary>
-    [Theory]
-    [InlineData("", 7, true)]
-    [InlineData("", 8, false)]
-    [InlineData(null, 0, false)]
-    public void TreatsReplacedInitializeKeyAsForeign(string? initialize, long version, bool isOwn)
+    [Fact]
+    public void KeepsFirstVersionOfInitializeKey()
     {
-        var discarded = Given
-            .EmptyDirectory()
-            .WithoutLeader()
-            .WithState(s => s.With(new() { HasAbandonedBootstrap = true }))
-            .WithCluster(c => c with { Initialize = "", InitializeVersion = new(7) });
+        var started = Given.Stopped().WithState(_ => new()).WithCluster(c => c with { InitializeVersion = new(7) });
         var next = Given
-            .EmptyDirectory()
-            .WithoutLeader()
-            .WithState(_ => StateAfter.Readings(discarded))
-            .WithCluster(c => c with { Initialize = initialize, InitializeVersion = new(version) });
-        Assert.Equal(isOwn, StateAfter.Readings(next).HasAbandonedBootstrap);
+            .Stopped()
+            .WithState(_ => StateAfter.Readings(started))
+            .WithCluster(c => c with { InitializeVersion = new(8) });
+        Assert.Equal(new(7), StateAfter.Readings(next).InitializeVersionAtStart);
     }
 
     /// <summary>

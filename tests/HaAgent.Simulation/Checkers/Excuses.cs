@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Postgres;
 using static HaAgent.Simulation.Checkers.Symptom;
 
 namespace HaAgent.Simulation.Checkers;
@@ -82,6 +83,7 @@ internal static class Excuses
         new("data may be outdated", OperatorNeeded, 45, [WaitsForFailover], WasDataOrDcsReplaced),
         new("diverged data kept", OperatorNeeded, 18, [KeepsNewerHistory], HasDiverged),
         new("base backup unmounted", OperatorNeeded, 6, [KeepsInvalidDirectory], WasUnmountedWhileIncomplete),
+        new("creation interrupted", OperatorNeeded, 20, [KeepsInvalidDirectory], HasMarkedControlFile),
         new("WAL removed", OperatorNeeded, 14, [NotStreaming], IsNeededWalRemovedEverywhere),
         new("second cluster", Restores, 10, [NotElected, NotStreaming], BelongsToOtherCluster),
     ];
@@ -131,6 +133,9 @@ internal static class Excuses
 
     private static bool WasUnmountedWhileIncomplete(GroundTruth _, Breach breach) =>
         breach.Node.Server.Directory.WasUnmountedWhileIncomplete;
+
+    private static bool HasMarkedControlFile(GroundTruth _, Breach breach) =>
+        breach.Node.Server.Directory is { HasCreationMarker: true, Content: DirectoryContent.Initialized };
 
     private static bool IsNeededWalRemovedEverywhere(GroundTruth truth, Breach breach)
     {

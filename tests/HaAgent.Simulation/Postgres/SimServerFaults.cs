@@ -48,9 +48,6 @@ internal sealed class SimServerFaults(SimRandom random)
     /// <summary>The backup that the next replica creation restores instead of running pg_basebackup.</summary>
     public SimDirectory? BackupForNextClone { get; set; }
 
-    /// <summary>If true, the agent's next attempt to remove the data directory fails with <c>EBUSY</c>.</summary>
-    public bool FailNextRemoval { get; set; }
-
     public void SlowNextStop(TimeSpan extraTime) => _slowStop = extraTime;
 
     public void SlowNextRecovery(TimeSpan extraTime) => _slowRecovery = extraTime;
@@ -63,7 +60,7 @@ internal sealed class SimServerFaults(SimRandom random)
     public void CancelPending()
     {
         _slowStop = _slowRecovery = _slowPromote = _slowCheckpoint = TimeSpan.Zero;
-        FailNextBackup = FailNextRewind = FailNextRemoval = false;
+        FailNextBackup = FailNextRewind = false;
     }
 
     public TimeSpan NextLaunchTime() => random.Milliseconds(50, 300);

@@ -86,12 +86,6 @@ internal sealed class SimDataDirectoryJobs(SimAdapterContext context, SimSqlRunn
         }
 
         await context.RandomDelayAsync(1, 300).ConfigureAwait(false);
-        if (Server.Faults.FailNextRemoval)
-        {
-            Server.Faults.FailNextRemoval = false;
-            return "Device or resource busy";
-        }
-
         var moveAside =
             reason == DiscardReason.CreationFailed
             && !(Directory.HasCreationMarker && !Directory.HasAcceptedConnections);
@@ -172,7 +166,7 @@ internal sealed class SimDataDirectoryJobs(SimAdapterContext context, SimSqlRunn
             return "a server is running";
         }
 
-        if (Directory.HasCreationMarker)
+        if (Directory.HasCreationMarker && Directory.Content != DirectoryContent.Initialized)
         {
             RemoveIncompleteData();
         }

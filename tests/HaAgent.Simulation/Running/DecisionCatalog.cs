@@ -172,6 +172,7 @@ internal static class DecisionCatalog
             LockHeldDuringRepair,
             DirectoryReplacedWhileLeading,
             DirectoryDamaged,
+            DirectoryIncomplete,
             DirectoryInvalidWhileLeading,
             SystemIdMismatchInPause,
             LeaderStillStartingAsStandby,
@@ -183,6 +184,7 @@ internal static class DecisionCatalog
         ),
         .. Kinds<Decision.Wait>(
             DirectoryInvalid,
+            DirectoryIncomplete,
             SystemIdMismatchInPause,
             BootstrapStillStarting,
             StartTimedOutWithoutCandidate,
@@ -195,7 +197,7 @@ internal static class DecisionCatalog
             PauseWaitingToPromote,
             ReinitAwaitsLeader
         ),
-        .. Kinds<JobSpec.Discard>(DirectoryIncomplete, BootstrapFailed),
+        .. Kinds<JobSpec.Discard>(BootstrapFailed),
         .. Kinds<JobSpec.StartPrimary>(HandoverTimedOut, HandoverStopFailed, HandoverCanceledByPause, RestartStarting),
         .. Kinds<JobSpec.StartReplica>(StartAsReadOnly, PauseRestartReplica),
         .. Kinds<JobSpec.Stop>(DirectoryIncomplete, BootstrapFailed, HandoverStoppingImmediately),

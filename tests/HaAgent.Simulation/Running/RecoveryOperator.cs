@@ -67,7 +67,8 @@ internal sealed class RecoveryOperator(SimCluster cluster, InvariantJudge judge)
             return Symptom.KeepsNewerHistory;
         }
 
-        return problem.Contains("the data directory is invalid", StringComparison.Ordinal)
+        string[] causes = ["the data directory is invalid", "the creation of the data directory was interrupted"];
+        return causes.Any(cause => problem.Contains(cause, StringComparison.Ordinal))
             ? Symptom.KeepsInvalidDirectory
             : null;
     }

@@ -127,9 +127,6 @@ internal sealed partial class ScenarioRunner
         (@"(\w+)'s next rewind fails", (runner, groups) =>
             runner.GetNode(groups[1].Value).Server.Faults.FailNextRewind = true
         ),
-        (@"(\w+)'s directory cannot be removed at first", (runner, groups) =>
-            runner.GetNode(groups[1].Value).Server.Faults.FailNextRemoval = true
-        ),
         (@"(\w+)'s directory is moved away under the running server", (runner, groups) =>
             runner.MoveAway(runner.GetNode(groups[1].Value).Server)
         ),

@@ -211,9 +211,9 @@ internal sealed class StateOverrides
     {
         set => Add(s => s with { PromotionProgress = value });
     }
-    public bool HasAbandonedBootstrap
+    public DcsVersion InitializeVersionAtStart
     {
-        set => Add(s => s with { HasAbandonedBootstrap = value });
+        set => Add(s => s with { InitializeVersionAtStart = value });
     }
     public DcsVersion AttemptedRequestVersion
     {

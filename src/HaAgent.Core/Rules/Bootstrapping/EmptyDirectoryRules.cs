@@ -20,11 +20,6 @@ internal static class EmptyDirectoryRules
     [
         new("E10", "Leave the data directory empty during a pause.", WaitIfPaused),
         new(
-            "E15",
-            "Delete the initialize key that this node's interrupted bootstrap left behind.",
-            DeleteAbandonedInitializeKey
-        ),
-        new(
             "E18",
             "After a rollback of the DCS, wait for the primary to reclaim the lock instead of bootstrapping.",
             WaitForReclaim
@@ -43,35 +38,8 @@ internal static class EmptyDirectoryRules
         new("E90", "Wait for a leader.", WaitForLeader),
     ];
 
-    /// <summary>The states that a member publishes between initdb and its first leader key.</summary>
-    private static readonly ImmutableArray<PostgresState> BootstrapStates =
-    [
-        PostgresState.InitializingNewCluster,
-        PostgresState.CreatingReplica,
-        PostgresState.RunningCustomBootstrap,
-        PostgresState.Starting,
-        PostgresState.StartingAfterCustomBootstrap,
-        PostgresState.Running,
-    ];
-
     private static Decision? WaitIfPaused(NodeView view) =>
         view.IsPaused() ? new Wait(ReasonId.DirectoryEmptyInPause) : null;
-
-    private static Decision? DeleteAbandonedInitializeKey(NodeView view)
-    {
-        // An empty initialize key means that a bootstrap is in progress.
-        if (!view.State.HasAbandonedBootstrap || view.Cluster is not { Leader: null, Initialize: "" } cluster)
-        {
-            return null;
-        }
-
-        // This node was interrupted while bootstrapping and has removed its incomplete data directory. Unless another
-        // member is bootstrapping now, the key is left over from this node's attempt.
-        var isAnotherBootstrapping = cluster.Members.Any(member =>
-            member.Name != view.Self && MayBeBootstrapping(member)
-        );
-        return isAnotherBootstrapping ? null : new DeleteInitializeKey(ReasonId.BootstrapAbandoned);
-    }
 
     private static Decision? WaitForReclaim(NodeView view) =>
         view.Cluster is { Leader: null, Initialize: null } && LockReclaim.GetDeadline(view) is { } until
@@ -114,9 +82,6 @@ internal static class EmptyDirectoryRules
     private static Decision? CreateReplicaWithoutLeader(NodeView view) => ReplicaPlanner.TryCreateWithoutLeader(view);
 
     private static Decision? WaitForLeader(NodeView view) => new Wait(ReasonId.WaitingForLeader);
-
-    private static bool MayBeBootstrapping(Member member) =>
-        member.State is { } state && BootstrapStates.Contains(state);
 
     /// <summary>Returns whether a member that this node has seen may still have data, or is running.</summary>
     /// <remarks>

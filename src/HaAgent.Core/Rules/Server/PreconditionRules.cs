@@ -41,12 +41,16 @@ internal static class PreconditionRules
             "Release the leader lock if PostgreSQL is stopped and the data directory is unusable.",
             ReleaseIfDirectoryUnusable
         ),
+        Rule.Automatic(
+            "G22",
+            "Delete the initialize key that this node's interrupted bootstrap left behind.",
+            DeleteAbandonedInitializeKey
+        ),
         new(
             "G25",
-            "Wait while the data directory is unreadable, invalid, or damaged by an interrupted pg_rewind.",
+            "Wait while the data directory is unreadable, invalid, incomplete, or damaged by an interrupted pg_rewind.",
             WaitIfDirectoryUnusable
         ),
-        new("G30", "Remove a data directory whose creation was interrupted.", RemoveIncompleteDirectory),
         Rule.Automatic(
             "G34",
             "Stop a server that runs from a data directory whose creation was interrupted.",
@@ -73,6 +77,17 @@ internal static class PreconditionRules
             RepairKeys
         ),
         new("G80", "Delete a leader key that no member has held for one ttl.", DeleteOrphanedLeaderKey),
+    ];
+
+    /// <summary>The states that a member publishes between initdb and its first leader key.</summary>
+    private static readonly ImmutableArray<PostgresState> BootstrapStates =
+    [
+        PostgresState.InitializingNewCluster,
+        PostgresState.CreatingReplica,
+        PostgresState.RunningCustomBootstrap,
+        PostgresState.Starting,
+        PostgresState.StartingAfterCustomBootstrap,
+        PostgresState.Running,
     ];
 
     private static Decision? ExitIfNameInUse(NodeView view)
@@ -155,6 +170,25 @@ internal static class PreconditionRules
         return new ReleaseLock(Lsn.Unknown, abstainFor, reason);
     }
 
+    private static Decision? DeleteAbandonedInitializeKey(NodeView view)
+    {
+        // An empty initialize key means that a bootstrap is in progress.
+        var isInterrupted = view.Directory() is { IsUnfinished: true } && !view.IsRunning();
+        if (!isInterrupted || view.Cluster is not { Leader: null, Initialize: "" } cluster)
+        {
+            return null;
+        }
+
+        // The previous agent of this node created the key, unless the key is newer or another member is bootstrapping.
+        var isOfAnotherMember =
+            cluster.InitializeVersion != view.State.InitializeVersionAtStart
+            || cluster.Members.Any(member => member.Name != view.Self && MayBeBootstrapping(member));
+        return isOfAnotherMember ? null : new DeleteInitializeKey(ReasonId.BootstrapAbandoned);
+    }
+
+    private static bool MayBeBootstrapping(Member member) =>
+        member.State is { } state && BootstrapStates.Contains(state);
+
     private static Decision? WaitIfDirectoryUnusable(NodeView view)
     {
         switch (view.Postgres.Directory)
@@ -165,6 +199,10 @@ internal static class PreconditionRules
             case DataDirectory.Foreign foreign:
                 return new Wait(new Reason(ReasonId.DirectoryInvalid, new Facts { Text = foreign.Detail }));
 
+            // The files may be the copy of an earlier agent, or data that an operator has put here since.
+            case DataDirectory.Initialized { IsUnfinished: true } when !view.IsRunning():
+                return new Wait(ReasonId.DirectoryIncomplete);
+
             // An interrupted pg_rewind leaves pages from two timelines, and PostgreSQL would start without noticing.
             case DataDirectory.Initialized { IsDamaged: true } when !view.IsRunning():
                 var isAboutToBeRemoved = !view.IsPaused() && RepairRules.CanRemoveAfterFailedRewind(view);
@@ -173,19 +211,6 @@ internal static class PreconditionRules
             default:
                 return null;
         }
-    }
-
-    private static Decision? RemoveIncompleteDirectory(NodeView view)
-    {
-        if (view.Directory() is not { IsUnfinished: true } || view.IsRunning())
-        {
-            return null;
-        }
-
-        // The agent created this directory and it has never served the cluster, so removing it loses no data.
-        var job = new JobSpec.Discard(DiscardReason.CreationFailed, Leader: null);
-        return JobDecisions.StartRepair(view, job, ReasonId.DirectoryIncomplete)
-            ?? JobDecisions.WaitForRepairBackoff(view, ReasonId.RepairBackoff);
     }
 
     private static Decision? StopIncompleteServer(NodeView view)
@@ -350,6 +375,7 @@ internal static class PreconditionRules
 
             // A directory that was mounted or copied into place may lack acknowledged commits.
             _ when view.State.Server.IsDirectoryReplaced => ReasonId.DirectoryReplacedWhileLeading,
+            DataDirectory.Initialized { IsUnfinished: true } => ReasonId.DirectoryIncomplete,
             DataDirectory.Initialized { IsDamaged: true } => ReasonId.DirectoryDamaged,
             _ => null,
         };

@@ -170,9 +170,10 @@ internal static class RunningJobRules
             return false;
         }
 
-        return view.Directory() is { } directory
-            ? cluster.Initialize == directory.SystemIdentifier || IsReinitializingOldGeneration(view, job)
-            : IsReinitializingInvalidDirectory(view, job, cluster);
+        var isDataOfCluster =
+            view.Directory() is { } directory
+            && (cluster.Initialize == directory.SystemIdentifier || IsReinitializingOldGeneration(view, job));
+        return isDataOfCluster || IsReinitializingInvalidDirectory(view, job, cluster);
     }
 
     private static bool IsReinitializingOldGeneration(NodeView view, JobView job) =>
@@ -180,11 +181,11 @@ internal static class RunningJobRules
         && (view.GetMissedGeneration() ?? view.GetRevokedGeneration()) is not null;
 
     /// <summary>
-    /// Returns whether the data directory has no readable control file, and an operator has asked to replace the
-    /// directory with a replica of this cluster.
+    /// Returns whether the data directory is incomplete or has no readable control file, and an operator has asked to
+    /// replace the directory with a replica of this cluster.
     /// </summary>
     private static bool IsReinitializingInvalidDirectory(NodeView view, JobView job, ClusterState cluster) =>
-        view.Postgres.Directory is DataDirectory.Foreign
+        view.Postgres.Directory is DataDirectory.Foreign or DataDirectory.Initialized { IsUnfinished: true }
         && job.Spec is JobSpec.Discard { SystemIdentifier: var expectedId }
         && cluster.Initialize == expectedId;
 }

@@ -34,11 +34,7 @@ internal sealed class DataDirectoryManager(ServerStorage context)
             return $"a server is running in {directory}";
         }
 
-        if (context.CreationMarker.Exists)
-        {
-            CleanUpFailedCreation();
-        }
-
+        CleanUpFailedCreation();
         if (ValidateEmptyAndStopped() is { } problem)
         {
             return problem;
@@ -91,6 +87,9 @@ internal sealed class DataDirectoryManager(ServerStorage context)
             File.Delete(control);
             UnixFileSystem.FsyncDirectory(Path.GetDirectoryName(control)!);
         }
+
+        // A control file that appears before the next creation belongs to data that an operator has put here.
+        context.CreationMarker.IsOfThisProcess = false;
     }
 
     /// <summary>
@@ -128,10 +127,16 @@ internal sealed class DataDirectoryManager(ServerStorage context)
     }
 
     /// <summary>
-    /// Removes the result of a failed creation, or moves it aside if its server has ever accepted connections.
+    /// Removes the result of a failed creation, or moves it aside if its server has ever accepted connections. Does
+    /// nothing unless the files are certainly such a result.
     /// </summary>
     public void CleanUpFailedCreation()
     {
+        if (!HasOnlyLeftovers())
+        {
+            return;
+        }
+
         if (context.CreationMarker.ServerHasAcceptedConnections)
         {
             MoveDirectoryAside();
@@ -143,6 +148,16 @@ internal sealed class DataDirectoryManager(ServerStorage context)
 
         ClearRecordedTablespaces();
         context.CreationMarker.Remove();
+    }
+
+    /// <remarks>
+    /// The marker is outside the directory, so it remains if an operator mounts or copies other data there. Nothing in
+    /// the files distinguishes such data from the copy of an earlier agent.
+    /// </remarks>
+    private bool HasOnlyLeftovers()
+    {
+        var hasControlFile = UnixFileSystem.Exists(Path.Combine(context.DataDirectory, PgControlFile.RelativePath));
+        return context.CreationMarker.Exists && (context.CreationMarker.IsOfThisProcess || !hasControlFile);
     }
 
     /// <inheritdoc cref="IServerData.DiscardDataDirectoryAsync"/>
@@ -175,63 +190,47 @@ internal sealed class DataDirectoryManager(ServerStorage context)
             return $"a server is running in {context.DataDirectory}";
         }
 
-        if (reason != DiscardReason.CreationFailed)
+        if (reason == DiscardReason.CreationFailed)
         {
-            // First check that a new replica can be created. If it cannot, keep the old data.
-            var method = replacement is { ForceBaseBackup: true }
-                ? ReplicaMethod.BaseBackup
-                : context.Configuration.ReplicaMethods[0];
-            if (ValidateRebuild(method) is { } problem)
-            {
-                return $"the replica could not be recreated: {problem}";
-            }
-
-            backlog.SaveBeforeRemoval(cancellationToken);
-
-            var system = replacement?.SystemIdentifier;
-            if (method.KeepsData && TryDiscardForReuse(backlog, replaced, system, cancellationToken))
-            {
-                return null;
-            }
-
-            // Write the rewind marker first. If the agent dies during the removal, the marker keeps the next agent
-            // process from using the partly removed directory.
-            context.RewindMarker.Write();
-            if (_reader.Read() is not DataDirectory.Empty)
-            {
-                replaced.KeepIfPossible(
-                    GetExclusiveLinkedDirectories(),
-                    system,
-                    leavesOriginals: false,
-                    cancellationToken
-                );
-            }
+            return DiscardFailedBootstrap();
         }
 
-        RemoveOrMoveAside(reason, replaced, cancellationToken);
+        // First check that a new replica can be created. If it cannot, keep the old data.
+        var method = replacement is { ForceBaseBackup: true }
+            ? ReplicaMethod.BaseBackup
+            : context.Configuration.ReplicaMethods[0];
+        if (ValidateRebuild(method) is { } problem)
+        {
+            return $"the replica could not be recreated: {problem}";
+        }
+
+        backlog.SaveBeforeRemoval(cancellationToken);
+        if (method.KeepsData && TryDiscardForReuse(backlog, method.Name))
+        {
+            return null;
+        }
+
+        // Write the rewind marker first. If the agent dies during the removal, the marker keeps the next agent process
+        // from using the partly removed directory.
+        context.RewindMarker.Write();
+        if (_reader.Read() is not DataDirectory.Empty)
+        {
+            replaced.KeepIfPossible(GetExclusiveLinkedDirectories(), replacement?.SystemIdentifier);
+        }
+
+        Remove(Describe(reason));
         context.RewindMarker.Remove();
         ClearRecordedTablespaces();
         context.CreationMarker.Remove();
         return null;
     }
 
-    /// <summary>Leaves the files for a method that overwrites them, and keeps a copy of intact data.</summary>
+    /// <summary>Leaves the files for a method that overwrites them.</summary>
     /// <returns>False if the disk is too full for the creation marker, so that the files must be removed.</returns>
-    private bool TryDiscardForReuse(
-        ArchiveBacklog backlog,
-        ReplacedData replaced,
-        string? system,
-        CancellationToken cancellationToken
-    )
+    private bool TryDiscardForReuse(ArchiveBacklog backlog, string method)
     {
-        if (_reader.Read() is DataDirectory.Initialized { IsDamaged: false })
-        {
-            replaced.KeepIfPossible(GetExclusiveLinkedDirectories(), system, leavesOriginals: true, cancellationToken);
-        }
-
-        // The operator may have started the server during the copy.
+        // The operator may have started the server while the backlog was saved.
         UnusedData.Verify(context, context.DataDirectory);
-        var method = context.Configuration.ReplicaMethods[0].Name;
         context.RewindMarker.Write();
         try
         {
@@ -249,77 +248,31 @@ internal sealed class DataDirectoryManager(ServerStorage context)
         return true;
     }
 
-    private void RemoveOrMoveAside(DiscardReason reason, ReplacedData replaced, CancellationToken cancellationToken)
+    private static string Describe(DiscardReason reason) =>
+        reason switch
+        {
+            DiscardReason.Requested => "an operator requested reinitialization",
+            DiscardReason.RewindFailed => "the rewind failed",
+            _ => "its timeline has diverged from the leader's",
+        };
+
+    private ErrorMessage? DiscardFailedBootstrap()
     {
-        switch (reason)
+        if (_reader.Read() is DataDirectory.Unreadable unreadable)
         {
-            case DiscardReason.CreationFailed:
-                DiscardUnfinished(replaced, cancellationToken);
-                break;
-            case DiscardReason.Requested:
-                Remove("an operator requested reinitialization");
-                break;
-
-            // The operator has allowed the remaining cases through the remove_data_directory_on_* settings.
-            case DiscardReason.RewindFailed:
-                Remove("the rewind failed");
-                break;
-            default:
-                Remove("its timeline has diverged from the leader's");
-                break;
-        }
-    }
-
-    /// <exception cref="IOException">The directory cannot be read, so its contents are unknown.</exception>
-    private void DiscardUnfinished(ReplacedData replaced, CancellationToken cancellationToken)
-    {
-        var contents = _reader.Read();
-        if (contents is DataDirectory.Unreadable unreadable)
-        {
-            throw new IOException(unreadable.Detail);
+            return unreadable.Detail;
         }
 
-        if (!context.CreationMarker.Exists || MayHoldClientData(contents))
+        if (!context.CreationMarker.Exists)
         {
-            MoveDirectoryAside();
-            return;
+            MoveDirectoryAside(); // The bootstrap has failed after the creation of the directory.
+            return null;
         }
 
-        // A complete base backup is usually the result of the interrupted creation. But it looks the same if an
-        // operator has copied it here since, so it is kept like the old data of a rebuild.
-        if (contents is DataDirectory.Initialized { HasBackupLabel: true } backup)
-        {
-            var linked = GetExclusiveLinkedDirectories();
-            replaced.KeepIfPossible(linked, backup.SystemIdentifier, leavesOriginals: false, cancellationToken);
-        }
-
-        Remove("its creation failed");
-    }
-
-    /// <summary>
-    /// Returns whether the directory that the creation marker calls incomplete may be older than the creation, or a
-    /// server has run in it.
-    /// </summary>
-    /// <remarks>
-    /// The marker is outside the directory, so it remains if an operator mounts or copies other data there. Only a
-    /// postmaster writes <c>postmaster.opts</c>, and backup tools omit that file.
-    /// </remarks>
-    private bool MayHoldClientData(DataDirectory contents) =>
-        context.CreationMarker.ServerHasAcceptedConnections
-        || MayBeOlderThanCreation()
-        || (
-            contents is DataDirectory.Initialized { HasBackupLabel: false }
-            && UnixFileSystem.Exists(Path.Combine(context.DataDirectory, "postmaster.opts"))
-        );
-
-    private bool MayBeOlderThanCreation()
-    {
-        // File times come from a coarse clock, which can be in the previous second.
-        const int ToleranceSeconds = 1;
-        var controlFile = Path.Combine(context.DataDirectory, PgControlFile.RelativePath);
-        return UnixFileSystem.GetBirthUnixSeconds(controlFile) is { } birth
-            ? birth + ToleranceSeconds < context.CreationMarker.StartedAt
-            : UnixFileSystem.Exists(controlFile); // The file system does not record when a file was created.
+        CleanUpFailedCreation();
+        return context.CreationMarker.Exists
+            ? $"{context.DataDirectory} has data that this agent did not create"
+            : null;
     }
 
     /// <summary>

@@ -12,7 +12,7 @@ internal sealed class DataDirectoryMover(ServerStorage context, string suffix = 
 {
     private readonly Stack<Action> _undo = new();
 
-    /// <summary>Renames the data directory, and moves the linked files aside. An older sibling is deleted.</summary>
+    /// <summary>Renames the data directory, and moves the linked files aside. Replaces an older sibling.</summary>
     /// <param name="linkedDirectories">
     /// The linked directories. Only their contents are moved, so the directories keep their owner and mode.
     /// </param>
@@ -25,11 +25,17 @@ internal sealed class DataDirectoryMover(ServerStorage context, string suffix = 
     {
         var directory = UnixFileSystem.GetRealPath(context.DataDirectory) ?? context.DataDirectory;
         var destination = GetDestination(directory);
-        var unused = UnusedData.Verify(context, context.DataDirectory, destination);
+        var older = destination + ".haagent-obsolete";
+        var unused = UnusedData.Verify(context, context.DataDirectory, destination, older);
         try
         {
             linkedDirectories.ForEach(MoveEntries);
-            unused.Delete(destination);
+            unused.Delete(older);
+            if (Path.Exists(destination))
+            {
+                Move(destination, older); // It is restored if the data directory cannot be renamed.
+            }
+
             // Move the data directory last. Moving the files of a linked directory is more likely to fail, because that
             // directory may be a mount point.
             Move(directory, destination);
@@ -48,6 +54,7 @@ internal sealed class DataDirectoryMover(ServerStorage context, string suffix = 
         }
 
         RedirectLinks(destination, linkedDirectories);
+        unused.Delete(older);
     }
 
     /// <summary>Like <see cref="MoveAside"/>, but the emptied data directory keeps its place and attributes.</summary>
@@ -66,53 +73,6 @@ internal sealed class DataDirectoryMover(ServerStorage context, string suffix = 
         }
 
         RedirectLinks(GetDestination(realPath), linkedDirectories);
-    }
-
-    /// <summary>Like <see cref="MoveContentsAside"/>, but leaves the originals. A failure is not undone.</summary>
-    public void CopyContentsAside(
-        string realPath,
-        List<LinkedDirectory> linkedDirectories,
-        CancellationToken cancellationToken
-    )
-    {
-        foreach (var directory in linkedDirectories.Append(new(context.DataDirectory, realPath, Prefix: "")))
-        {
-            Copy(directory.GetOwnEntries(), GetDestination(directory.Target), cancellationToken);
-        }
-
-        RedirectLinks(GetDestination(realPath), linkedDirectories);
-    }
-
-    private static void Copy(
-        IEnumerable<FileSystemInfo> entries,
-        string destination,
-        CancellationToken cancellationToken
-    )
-    {
-        UnixFileSystem.CreatePrivateDirectories(destination);
-        foreach (var entry in entries.OrderBy(entry => entry.Name == "global"))
-        {
-            cancellationToken.ThrowIfCancellationRequested();
-            var copy = Path.Join(destination, entry.Name);
-            if (entry.LinkTarget is { } target)
-            {
-                File.CreateSymbolicLink(copy, target);
-            }
-            else if (entry is DirectoryInfo directory)
-            {
-                Copy(directory.GetFileSystemInfos(), copy, cancellationToken);
-            }
-            else if (entry is FileInfo { Length: 0 })
-            {
-                File.WriteAllBytes(copy, []); // It may be a socket or a pipe, which cannot be read.
-            }
-            else
-            {
-                UnixFileSystem.LinkOrCopy(entry.FullName, copy, mayLink: false);
-            }
-        }
-
-        UnixFileSystem.FsyncDirectory(destination);
     }
 
     private void Undo()

@@ -33,25 +33,12 @@ internal sealed record KeptCopy(string Location, string ReplacementSystem, strin
     }
 
     /// <summary>Moves the stopped server's files aside, and leaves its directories empty.</summary>
-    /// <param name="leavesOriginals">Whether to copy the files instead.</param>
     /// <exception cref="IOException">There is no room for a second copy, or the files cannot be renamed.</exception>
-    public static void Create(
-        ServerStorage context,
-        List<LinkedDirectory> linked,
-        string replacementSystem,
-        bool leavesOriginals,
-        CancellationToken cancellationToken
-    )
+    public static void Create(ServerStorage context, List<LinkedDirectory> linked, string replacementSystem)
     {
         var unused = UnusedData.Verify(context, context.DataDirectory);
         var real = UnixFileSystem.GetRealPath(context.DataDirectory) ?? context.DataDirectory;
         RequireRoom([new(context.DataDirectory, real, Prefix: ""), .. linked]);
-
-        // Unlike a rename, a copy from a mount point would succeed, and fill another file system.
-        if (leavesOriginals && linked.Select(each => each.Target).Append(real).FirstOrDefault(IsMountPoint) is { } path)
-        {
-            throw new IOException($"{path} is a mount point");
-        }
 
         // The operator may have put an earlier copy back.
         unused.Delete(Path.Join(real, MarkerName));
@@ -63,17 +50,9 @@ internal sealed record KeptCopy(string Location, string ReplacementSystem, strin
         {
             var marker = string.Join('\n', copy.Linked.Prepend(replacementSystem)) + "\n";
             AtomicFile.Write(Path.Join(copy.Location, MarkerName), marker);
-            var mover = new DataDirectoryMover(context, suffix);
-            if (leavesOriginals)
-            {
-                mover.CopyContentsAside(real, linked, cancellationToken);
-            }
-            else
-            {
-                mover.MoveContentsAside(real, linked);
-            }
+            new DataDirectoryMover(context, suffix).MoveContentsAside(real, linked);
         }
-        catch when (leavesOriginals || !copy.IsComplete)
+        catch when (!copy.IsComplete)
         {
             unused.Delete(copy.Linked.Append(copy.Location));
             throw;
@@ -111,9 +90,6 @@ internal sealed record KeptCopy(string Location, string ReplacementSystem, strin
         var suffix = location[location.LastIndexOf(Infix, StringComparison.Ordinal)..];
         return new(location, system, Array.FindAll(linked, path => path.EndsWith(suffix, StringComparison.Ordinal)));
     }
-
-    private static bool IsMountPoint(string path) =>
-        UnixFileSystem.GetIdentity(path).Device != UnixFileSystem.GetIdentity(Path.GetDirectoryName(path)!).Device;
 
     /// <summary>Assumes that the replacement is as large as the data.</summary>
     private static void RequireRoom(List<LinkedDirectory> directories)

@@ -31,13 +31,7 @@ internal sealed class ReplacedData : IDisposable
 
     /// <summary>Moves the contents of the data directory aside, or else logs why that is impossible.</summary>
     /// <param name="replacementSystem">The replacement's system identifier; null for that of the present data.</param>
-    /// <param name="leavesOriginals">Whether to copy the files instead, for a method that overwrites them.</param>
-    public void KeepIfPossible(
-        List<LinkedDirectory> linked,
-        string? replacementSystem,
-        bool leavesOriginals,
-        CancellationToken cancellationToken
-    )
+    public void KeepIfPossible(List<LinkedDirectory> linked, string? replacementSystem)
     {
         var system = replacementSystem ?? (_reader.Read() as DataDirectory.Initialized)?.SystemIdentifier ?? "";
         try
@@ -50,7 +44,7 @@ internal sealed class ReplacedData : IDisposable
                     TryDelete(copy, "it is the result of a failed rebuild");
                 }
 
-                KeptCopy.Create(_context, linked, system, leavesOriginals, cancellationToken);
+                KeptCopy.Create(_context, linked, system);
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -84,7 +84,7 @@ internal sealed class ReplicaCreator(
             }
         }
 
-        if (context.CreationMarker.Exists && context.Postmaster.Process is ServerProcess.None)
+        if (context.Postmaster.Process is ServerProcess.None)
         {
             // All methods have failed, so remove any files that a keep_data method left for reuse.
             directoryManager.CleanUpFailedCreation();

@@ -1,18 +1,17 @@
-using HaAgent.Model.Values;
 using HaAgent.Postgres.Configuration.Settings;
 
 namespace HaAgent.Postgres.Server.Control;
 
 /// <summary>A file next to the data directory that indicates that the agent is still creating that directory.</summary>
 /// <remarks>
-/// The marker is written before the creation begins and removed when the creation is complete. After a crash during
-/// creation, the agent deletes the directory's contents only if the marker exists (S5 in docs/develop/invariants.md).
-/// The marker is outside the directory because pg_basebackup requires an empty target.
+/// The marker is written before the creation begins and removed when the creation is complete. Without it, the agent
+/// never deletes leftover files (S5 in docs/develop/invariants.md). The marker is outside the directory because
+/// pg_basebackup requires an empty target.
 /// <para>
-/// The first line names the creation method, and the second its start in Unix seconds. Further lines list the
-/// tablespace directories that were empty before the creation. Once the server has accepted connections, the line
-/// <c>served</c> replaces all but the first line. If the creation fails after that point, the data directory is moved
-/// aside instead of deleted, because it may hold client data.
+/// The first line names the creation method. Further lines list the tablespace directories that were empty before the
+/// creation. Once the server has accepted connections, the line <c>served</c> replaces all but the first line. If the
+/// creation fails after that point, the data directory is moved aside instead of deleted, because it may hold client
+/// data.
 /// </para>
 /// </remarks>
 internal sealed class CreationMarker(PostgresOptions options)
@@ -31,8 +30,8 @@ internal sealed class CreationMarker(PostgresOptions options)
 
     public bool ServerHasAcceptedConnections => Lines.Contains(AcceptedConnectionsLine);
 
-    /// <summary>When the creation began, in Unix seconds; null if that is not recorded.</summary>
-    public long? StartedAt => Digits.TryParse(Lines.FirstOrDefault(), out long seconds) ? seconds : null;
+    /// <summary>Whether this process has written the marker, and has been creating the files ever since.</summary>
+    public bool IsOfThisProcess { get; set; }
 
     /// <summary>
     /// The tablespace directories that were empty or missing before the creation began. Everything in them was
@@ -50,13 +49,14 @@ internal sealed class CreationMarker(PostgresOptions options)
     /// <exception cref="IOException">The marker cannot be written. The creation must not start.</exception>
     public void Write(string method, params IEnumerable<string> tablespaces)
     {
-        var text = FormattableString.Invariant($"{method}\n{TimeProvider.System.GetUtcNow().ToUnixTimeSeconds()}\n");
+        var text = method + "\n";
         foreach (var directory in tablespaces.Where(directory => !directory.Contains('\n', StringComparison.Ordinal)))
         {
             text += text.Length + directory.Length < MaxLength ? directory + "\n" : "";
         }
 
         _file.Write(text);
+        IsOfThisProcess = true;
     }
 
     public void RecordAcceptedConnections()
@@ -67,5 +67,9 @@ internal sealed class CreationMarker(PostgresOptions options)
         }
     }
 
-    public void Remove() => _file.Remove();
+    public void Remove()
+    {
+        IsOfThisProcess = false;
+        _file.Remove();
+    }
 }

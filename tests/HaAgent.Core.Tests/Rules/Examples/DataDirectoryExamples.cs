@@ -161,15 +161,15 @@ internal static class DataDirectoryExamples
             "A replica's data directory holds no database", // Invariant S5
             Given.Stopped().WithDirectory(NoDatabase)
         ),
-        Expect<JobSpec.Discard>(
+        Expect<Decision.Wait>(
             ReasonId.DirectoryIncomplete,
             "The creation of the replica was interrupted",
             Given.Stopped().WithDirectory(Incomplete)
         ),
-        Expect<Decision.Wait>(
-            ReasonId.RepairBackoff,
-            "Removing an incomplete data directory has just failed",
-            Given.Stopped().WithDirectory(Incomplete).WithState(s => s.With(new() { RepairFailedAt = Given.Now }))
+        Expect<Decision.ReleaseLock>(
+            ReasonId.DirectoryIncomplete,
+            "The data directory of the lock holder is marked as incomplete",
+            Given.Stopped("a").WithDirectory(Incomplete).WithLease(TimeSpan.Zero)
         ),
         Expect<Decision.ReleaseLock>(
             ReasonId.DirectoryDamaged,
@@ -256,18 +256,8 @@ internal static class DataDirectoryExamples
         ),
         Expect<Decision.DeleteInitializeKey>(
             ReasonId.BootstrapAbandoned,
-            "This node's bootstrap was interrupted, and its data directory has been removed",
-            Given
-                .EmptyDirectory()
-                .WithoutLeader()
-                .WithState(s => s.With(new() { HasAbandonedBootstrap = true }))
-                .WithCluster(c =>
-                    c with
-                    {
-                        Initialize = "",
-                        Members = [.. c.Members.Select(m => m with { State = PostgresState.Stopped })],
-                    }
-                )
+            "This node's bootstrap was interrupted",
+            InterruptedBootstrap(keyVersion: 7, PostgresState.Stopped)
         ),
         Expect<Decision.Wait>(
             ReasonId.AcquiringInitializeKey,
@@ -324,13 +314,14 @@ internal static class DataDirectoryExamples
             Given.EmptyDirectory().WithoutLeader().WithCluster(c => c with { Initialize = "" })
         ),
         Expect<Decision.Wait>(
-            ReasonId.WaitingForLeader,
+            ReasonId.DirectoryIncomplete,
             "This node's bootstrap was interrupted, and another member is already running",
-            Given
-                .EmptyDirectory()
-                .WithoutLeader()
-                .WithState(s => s.With(new() { HasAbandonedBootstrap = true }))
-                .WithCluster(c => c with { Initialize = "" })
+            InterruptedBootstrap(keyVersion: 7, PostgresState.Running)
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.DirectoryIncomplete,
+            "This node's bootstrap was interrupted, and another member has created a new initialize key",
+            InterruptedBootstrap(keyVersion: 8, PostgresState.Stopped)
         ),
         Expect<Decision.Wait>(
             ReasonId.WaitingForLeader,
@@ -367,4 +358,13 @@ internal static class DataDirectoryExamples
             .WithoutLeader()
             .WithCluster(c => c with { Initialize = initialize, Config = null })
             .WithState(s => s.With(new() { Procedure = new Bootstrap().WithStep(step) }));
+
+    private static Given InterruptedBootstrap(long keyVersion, PostgresState others) =>
+        Given
+            .Stopped()
+            .WithDirectory(Incomplete)
+            .WithoutLeader()
+            .WithState(s => s.With(new() { InitializeVersionAtStart = new(7) }))
+            .WithCluster(c => c with { Initialize = "", InitializeVersion = new(keyVersion) })
+            .WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { State = others })] });
 }

@@ -465,7 +465,7 @@ internal static class RandomViews
         );
         Maybe(random, 10, () => given.WithState(s => s.With(new() { IsDirectoryReplaced = true })));
         Maybe(random, 8, () => given.WithState(s => s.With(new() { WasFencedDuringDcsOutage = true })));
-        Maybe(random, 6, () => given.WithState(s => s.With(new() { HasAbandonedBootstrap = true })));
+        Maybe(random, 6, () => given.WithState(s => s.With(new() { InitializeVersionAtStart = DcsVersion.Absent })));
         Maybe(random, 4, () => given.WithState(s => s.With(new() { HasJoined = true })));
         Maybe(random, 3, () => given.WithState(s => s.With(new() { RegisteredSince = default(Instant) })));
         Maybe(random, 4, () => given.WithState(s => s.With(new() { AttemptedRequestVersion = new(99) })));

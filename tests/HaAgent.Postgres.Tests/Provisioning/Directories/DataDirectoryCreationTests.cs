@@ -1,13 +1,12 @@
 using System.Text.Json.Nodes;
 using HaAgent.Model.Server;
-using HaAgent.Platform.FileSystem;
 using HaAgent.Postgres.Configuration.Preflight;
 using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Postgres.Provisioning.Directories;
 using HaAgent.Postgres.Server.Control;
+using HaAgent.Postgres.Server.Monitoring;
 using HaAgent.Shared.Servers;
 using HaAgent.Testing;
-using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests.Provisioning.Directories;
 
@@ -132,7 +131,6 @@ public class DataDirectoryCreationTests
         var target = Path.Combine(a.RootDirectory, "volume");
         Directory.Move(a.Options.DataDirectory, target);
         Directory.CreateSymbolicLink(a.Options.DataDirectory, target);
-        new CreationMarker(a.Options).Write("basebackup");
 
         TestServer.AssertSucceeded(
             await a.Server.DiscardDataDirectoryAsync(DiscardReason.CreationFailed, TestServer.Cancellation)
@@ -158,39 +156,40 @@ public class DataDirectoryCreationTests
     }
 
     [Fact]
-    public async Task MovesDataAside_WhenItIsOlderThanTheInterruptedCreation()
+    public async Task KeepsDataUntilReinit_WhenAnEarlierAgentWroteTheMarker()
     {
-        await using var a = await TestServer.OpenAsync();
-        TestServer.AssertSucceeded(await a.Server.InitializeAsync(TestServer.Cancellation));
-        var later = DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeSeconds();
-        new SidecarFile(a.Options, "creating").Write(FormattableString.Invariant($"basebackup\n{later}\n"));
+        await using var a = await TestServer.StartPrimaryAsync();
+        await using var b = await TestServer.OpenAsync("b", rootDirectory: a.RootDirectory);
+        TestServer.AssertSucceeded(await b.Server.CreateReplicaAsync(new(a.Upstream), TestServer.Cancellation));
+        var notes = Path.Combine(b.Options.DataDirectory, "notes");
+        await File.WriteAllTextAsync(notes, "", TestServer.Cancellation);
+        new CreationMarker(b.Options).Write("basebackup");
+        await b.RestartAgentAsync();
 
+        var creation = await b.Server.CreateReplicaAsync(new(a.Upstream), TestServer.Cancellation);
+
+        Assert.False(creation.Succeeded);
+        Assert.True(File.Exists(notes));
         TestServer.AssertSucceeded(
-            await a.Server.DiscardDataDirectoryAsync(DiscardReason.CreationFailed, TestServer.Cancellation)
+            await b.Server.DiscardDataDirectoryAsync(DiscardReason.Requested, TestServer.Cancellation)
         );
-
-        Assert.True(File.Exists(Path.Combine(a.Options.DataDirectory + ".failed", "PG_VERSION")));
+        TestServer.AssertSucceeded(await b.Server.CreateReplicaAsync(new(a.Upstream), TestServer.Cancellation));
     }
 
     [Fact]
-    public async Task KeepsBackup_WhenItIsCopiedInAfterAnInterruptedCreation()
+    public async Task ReplacesOlderFailedDirectory_OnlyIfTheRenameSucceeds()
     {
-        await using var a = await TestServer.StartPrimaryAsync();
-        await using var backup = await TestServer.OpenAsync("backup", rootDirectory: a.RootDirectory);
-        TestServer.AssertSucceeded(await backup.Server.CreateReplicaAsync(new(a.Upstream), TestServer.Cancellation));
-        await using var b = await TestServer.OpenAsync("b", rootDirectory: a.RootDirectory);
-        var directory = b.Options.DataDirectory;
-        new CreationMarker(b.Options).Write("basebackup");
-        string[] arguments = ["-aT", backup.Options.DataDirectory, directory];
-        (await CommandRunner.RunAsync("cp", arguments, TestServer.WaitTimeout)).EnsureSuccess();
+        await using var a = await TestServer.OpenAsync();
+        var older = Directory.CreateDirectory(Path.Combine(a.Options.DataDirectory + ".failed", "older")).FullName;
+        using var context = new ServerContext(a.Options, [], TestServer.Clock, a.Log, a.Log);
 
-        TestServer.AssertSucceeded(
-            await b.Server.DiscardDataDirectoryAsync(DiscardReason.CreationFailed, TestServer.Cancellation)
-        );
+        // The rename fails, because there is no data directory.
+        Assert.Throws<IOException>(() => new DataDirectoryMover(context).MoveAside([]));
+        Assert.True(Directory.Exists(older));
 
-        var hasBirthTimes = UnixFileSystem.GetBirthUnixSeconds(a.RootDirectory) is not null;
-        var kept = hasBirthTimes ? Assert.Single(KeptCopy.FindAll(directory)).Location : directory + ".failed";
-        Assert.True(File.Exists(Path.Combine(kept, "backup_label")));
+        Directory.CreateDirectory(a.Options.DataDirectory);
+        new DataDirectoryMover(context).MoveAside([]);
+        Assert.Empty(Directory.GetDirectories(a.RootDirectory, "older", SearchOption.AllDirectories));
     }
 
     [Fact]

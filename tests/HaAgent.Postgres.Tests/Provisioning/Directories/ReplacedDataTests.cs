@@ -17,7 +17,7 @@ public class ReplacedDataTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task KeepsData_WhenTheMethodReusesFiles(bool forceBaseBackup)
+    public async Task KeepsData_UnlessTheMethodReusesFiles(bool forceBaseBackup)
     {
         await using var a = await StartPrimaryAsync(change: configuration =>
         {
@@ -36,20 +36,7 @@ public class ReplacedDataTests
         AssertSucceeded(await a.Server.DiscardDataDirectoryAsync(DiscardReason.Requested, Cancellation, replacement));
 
         Assert.Equal(!forceBaseBackup, Directory.Exists(Path.Join(a.Options.DataDirectory, "base")));
-        Directory.Delete(tablespace, recursive: true);
-        using var context = new ServerContext(a.Options, [], Clock, a.Log, a.Log);
-        var inspection = new PrivateServer(context, Assert.Single(FindKept(a)).Location);
-        try
-        {
-            inspection.Configure([]);
-            await inspection.StartAsync(binDirectory: null, Cancellation);
-            await using var session = await inspection.ConnectAsync("postgres", Cancellation);
-            Assert.Equal("1", (await session.QueryAsync("SELECT x::text FROM public.in_one"))[0][0]);
-        }
-        finally
-        {
-            await inspection.RemoveAsync();
-        }
+        Assert.Equal(forceBaseBackup, FindKept(a).Count == 1);
     }
 
     [Fact]

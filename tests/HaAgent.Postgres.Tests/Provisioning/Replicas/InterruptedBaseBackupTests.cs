@@ -117,10 +117,7 @@ public class InterruptedBaseBackupTests
         });
 
         Assert.Empty(FindPgBasebackupPids(b));
-        Assert.True(
-            b.Server.Latest.Directory is DataDirectory.Empty or DataDirectory.Initialized { IsUnfinished: true },
-            $"{b.Server.Latest.Directory}"
-        );
+        Assert.IsType<DataDirectory.Empty>(b.Server.Latest.Directory); // The control file comes last.
         TestServer.AssertSucceeded(await b.Server.CreateReplicaAsync(new(a.Upstream), TestServer.Cancellation));
         await b.StartAsync(asPrimary: false, a.Upstream);
     }

@@ -288,11 +288,10 @@ public class PgRewindTests
         await a.StopAsync();
         new CreationMarker(a.Options).Write("basebackup");
 
-        TestServer.AssertSucceeded(
-            await a.Server.DiscardDataDirectoryAsync(DiscardReason.CreationFailed, TestServer.Cancellation)
-        );
+        var result = await a.Server.DiscardDataDirectoryAsync(DiscardReason.CreationFailed, TestServer.Cancellation);
 
-        Assert.True(File.Exists(Path.Combine(a.Options.DataDirectory + ".failed", "PG_VERSION")));
+        Assert.False(result.Succeeded);
+        Assert.True(File.Exists(Path.Combine(a.Options.DataDirectory, "PG_VERSION")));
     }
 
     [Fact]
