@@ -79,8 +79,9 @@ public static class FailoverSchema
     );
 
     /// <summary>
-    /// For this time after such a failover, a hung primary is restarted in place. For this time after an early
-    /// takeover, there is no second one. It limits neither operators nor failovers from a faulty disk.
+    /// For this time after such a failover, a hung primary is restarted in place. It is also the least time between
+    /// two early takeovers, and between two fast exchanges of a stalled standby. It limits neither operators nor
+    /// failovers from a faulty disk.
     /// </summary>
     public static readonly Setting<TimeSpan> MinInterval = Section.Add(
         "haagent.min_failover_interval",
