@@ -124,13 +124,12 @@ public class UnfencedPrimaryTests : DataLossTestBase
             );
         }
 
-        await Cluster.ExpireLeaseAsync(oldPrimary);
-
         if (isManual)
         {
-            await Eventually.HoldsAsync("a failover is accepted", LongTimeout, async () =>
-                (await Cluster.Ctl.RunAsync(["failover", "--candidate", replica.Name, "--force"])).ExitCode == 0
+            await Eventually.HoldsAsync("the lease has expired", RecoveryTimeout, async () =>
+                await Cluster.ReadDcsKeyAsync("leader") is null
             );
+            (await Cluster.Ctl.RunAsync(["failover", "--candidate", replica.Name, "--force"])).EnsureSuccess();
         }
 
         Assert.Same(replica, await Cluster.WaitForLeaderAsync(RecoveryTimeout, otherThan: oldPrimary));
