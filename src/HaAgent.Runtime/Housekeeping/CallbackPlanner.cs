@@ -30,12 +30,6 @@ internal static class CallbackPlanner
             return (reported, null);
         }
 
-        // The server may have been started since the last reading, which was taken during the pause.
-        if (view.State.ResumedAt is not null)
-        {
-            return (reported, null);
-        }
-
         // The previous agent may have hung or crashed, and left a virtual IP address here. If its server was the
         // primary, assume that the callback scripts still regard it as such.
         var wasPrimary = view.Guard.FiredBeforeStartup || view.Sql() is { InRecovery: false };
@@ -55,6 +49,12 @@ internal static class CallbackPlanner
             // Callbacks move virtual IP addresses to the primary. A primary without write authority is about to be
             // fenced, so do not report it.
             return view.HasValidAuthority() ? PlanForRole(reported, PostgresRole.Primary, pid) : (reported, null);
+        }
+
+        // The server may have been started since the last reading, which was taken during the pause.
+        if (view.State.ResumedAt is not null)
+        {
+            return (reported, null);
         }
 
         // Report a killed server as stopped even if it cannot exit, so that the scripts remove its virtual IP address.
