@@ -87,7 +87,7 @@ public static class ReasonText
                 "released leader key: the data directory has been replaced (by a mount or a copy) since PostgreSQL ran, and may lack acknowledged commits",
             DirectoryEmptyWhileLeading => "released leader key voluntarily as data dir empty and currently leader",
             DirectoryIncomplete =>
-                $"PostgreSQL must not run, because the creation of the data directory was interrupted; run haagentctl reinit <cluster> {self}",
+                $"PostgreSQL must not run, because the creation of the data directory was interrupted; run haagentctl reinit <cluster> {self}, or empty the directory if the cluster has no leader",
             Held => "a restore or a major upgrade is replacing the data",
             DcsAbandoned => "the cluster was recovered with another etcd, so PostgreSQL must not run under this one",
             GenerationMissed =>

@@ -454,7 +454,15 @@ internal static class NodeProblem
 
         if (view.Job is null && view.State.Procedure is null && view.Directory() is { IsUnfinished: true })
         {
-            return AdviseReinit("the creation of the data directory was interrupted (docs/operate/operations.md)");
+            // A reinitialization needs a leader, and an interrupted bootstrap may have left none.
+            const string Cause = "the creation of the data directory was interrupted (docs/operate/operations.md)";
+            return view.HasOtherLeader()
+                ? AdviseReinit(Cause)
+                : DataUnusable.Critical(
+                    Cause,
+                    "If this member's data is not needed, empty the directory.",
+                    command: null
+                );
         }
 
         if (view.Postgres.IsWalSaveBlocked && !view.IsRunning())

@@ -23,6 +23,9 @@ public class InterruptedBootstrapTests : DataLossTestBase
         await Eventually.HoldsAsync("the initialize key is released", LongTimeout, async () =>
             await Cluster.ReadDcsKeyAsync("initialize") is null
         );
+        await Eventually.HoldsAsync("the advice needs no leader", LongTimeout, async () =>
+            (await Cluster.ReadDcsKeyAsync($"members/{first.Name}"))?.Value.Contains("empty the directory") == true
+        );
         second.Start();
 
         Assert.Same(second, await Cluster.WaitForLeaderAsync(LongTimeout));
