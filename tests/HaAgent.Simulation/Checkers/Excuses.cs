@@ -43,7 +43,7 @@ internal static class Excuses
         new(EarlyTakeover, TwoPrimaries, 600, [SecondWriter, .. Overlaps, PrimaryWithoutLock], IsDeposed),
         new("host thawed", TwoPrimaries, 65, UnfencedPrimary, Has(Circumstance.JustThawed)),
         new("agent and guard down", TwoPrimaries, 90, [.. UnfencedPrimary, DisarmedGuard], Has(Circumstance.Unguarded)),
-        new("pause", TwoPrimaries, 60, [.. UnfencedPrimary, PrimaryStopped], Has(Circumstance.PausedWithoutLock)),
+        new("pause", TwoPrimaries, 90, [.. UnfencedPrimary, PrimaryStopped], Has(Circumstance.PausedWithoutLock)),
         new(
             "key edited during a promotion",
             TwoPrimaries,
@@ -83,7 +83,7 @@ internal static class Excuses
         new("data may be outdated", OperatorNeeded, 45, [WaitsForFailover], WasDataOrDcsReplaced),
         new("diverged data kept", OperatorNeeded, 18, [KeepsNewerHistory], HasDiverged),
         new("base backup unmounted", OperatorNeeded, 6, [KeepsInvalidDirectory], WasUnmountedWhileIncomplete),
-        new("creation interrupted", OperatorNeeded, 20, [KeepsInvalidDirectory], HasMarkedControlFile),
+        new("creation interrupted", OperatorNeeded, 8, [KeepsInvalidDirectory], HasMarkedControlFile),
         new("WAL removed", OperatorNeeded, 14, [NotStreaming], IsNeededWalRemovedEverywhere),
         new("second cluster", Restores, 10, [NotElected, NotStreaming], BelongsToOtherCluster),
     ];

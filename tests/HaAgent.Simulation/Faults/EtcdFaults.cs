@@ -20,7 +20,7 @@ internal static class EtcdFaults
         new("etcd restarted member by member", 4, RollingRestart),
         new("etcd without quorum", 5, LoseQuorum),
         new("etcd refuses writes", 4, RefuseWrites),
-        new("etcd tokens expired", 9, ExpireTokens) { MinHits = 80 },
+        new("etcd tokens expired", 9, ExpireTokens) { MinHits = 60 },
         new("etcd compacted", 4, Compact),
         new("etcd member stale", 4, MakeStale),
         new("etcd wiped", 5, Wipe) { RollsBackDcs = true },

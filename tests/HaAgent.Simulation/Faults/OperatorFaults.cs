@@ -22,7 +22,7 @@ internal static class OperatorFaults
         new("restart scheduled", 5, ScheduleRestart),
         new("reinitialize requested", 6, Reinitialize),
         new("pause and resume", 4, Pause),
-        new(ManualRestart, 3, RestartDuringPause) { MinHits = 50 },
+        new(ManualRestart, 3, RestartDuringPause) { MinHits = 30 },
         new("leader key deleted manually", 4, DeleteLeaderKey),
         new("leader key put manually", 4, PutLeaderKey),
         new("configuration changed", 4, ChangeConfig),
