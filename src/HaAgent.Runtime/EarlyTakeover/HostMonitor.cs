@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using HaAgent.Core.Node;
 using HaAgent.Core.Rules.EarlyTakeover;
 using HaAgent.Core.State.EarlyTakeover;
@@ -14,8 +13,8 @@ using static HaAgent.Runtime.EarlyTakeover.HostProbeTiming;
 namespace HaAgent.Runtime.EarlyTakeover;
 
 /// <summary>
-/// Collects the evidence for an early takeover: it probes hosts, and writes and answers the challenge. While the hosts
-/// respond, it neither wakes the HA loop nor sends a request to the DCS.
+/// Collects the evidence for an early takeover: it probes a host, and writes and answers the challenge. While the host
+/// responds, it neither wakes the HA loop nor sends a request to the DCS.
 /// </summary>
 /// <param name="alarmClock">The clock for the intervals. Its timers do not use the thread pool.</param>
 internal sealed partial class HostMonitor(
@@ -39,8 +38,8 @@ internal sealed partial class HostMonitor(
     private Task _answering = Task.CompletedTask;
     private Instant _nextChallengeAt;
 
-    /// <summary>The probes in progress, which repeat outside of the loop for as long as they succeed.</summary>
-    private (ImmutableArray<Member> Members, CancellationTokenSource Repetition)? _probes;
+    /// <summary>The probe in progress, which repeats outside of the loop for as long as it succeeds.</summary>
+    private (Member Member, CancellationTokenSource Repetition)? _probe;
 
     private Instant Now => Instant.Now(loop.Clock);
 
@@ -59,7 +58,7 @@ internal sealed partial class HostMonitor(
         if (
             _probing.IsCompleted
             && dcs.EarlyTakeover is { } takeover
-            && EarlyTakeoverPolicy.GetProbedMembers(view) is not []
+            && EarlyTakeoverPolicy.FindProbedMember(view) is not null
         )
         {
             _probing = ProbeWhileNeededAsync(takeover);
@@ -69,10 +68,12 @@ internal sealed partial class HostMonitor(
 
     private async Task ProbeWhileNeededAsync(IDcsTakeover takeover)
     {
-        while (loop.Node.ExitCode is null && _view is { } view && EarlyTakeoverPolicy.GetProbedMembers(view) is not [])
+        while (
+            loop.Node.ExitCode is null && _view is { } view && EarlyTakeoverPolicy.FindProbedMember(view) is { } member
+        )
         {
             var nextRoundAt = Now + Interval;
-            await loop.Faults.RunAsync(Activity, () => RunRoundAsync(view, takeover));
+            await loop.Faults.RunAsync(Activity, () => RunRoundAsync(view, member, takeover));
 
             var isLasting = IsLasting(loop.Node.State.Suspicion?.First.StartedAt, Now, view.Settings.Ttl);
             await new WakeUp().SleepAsync(alarmClock, isLasting ? Now + SlowInterval : nextRoundAt);
@@ -81,101 +82,84 @@ internal sealed partial class HostMonitor(
         loop.Node.Apply(new HostProbingStopped());
     }
 
-    private async Task RunRoundAsync(NodeView view, IDcsTakeover takeover)
+    private async Task RunRoundAsync(NodeView view, Member member, IDcsTakeover takeover)
     {
         var (leader, challenge) = (view.State.Dcs.Last?.LeaderName ?? NodeName.None, Challenge);
-        var members = EarlyTakeoverPolicy.GetProbedMembers(view);
-        var hosts = await ProbeAsync(view, members);
-        var startedAt = hosts.Max(host => host.StartedAt);
+        var host = await ProbeAsync(view, member);
 
         // The probes may have run for days, and the meaning of a refusal depends on the current state of replication.
-        var server = hosts.Any(host => host.Response == HostResponse.Refused)
-            ? await postgres.ProbeAsync(Now + ProbeTimeout, CancellationToken.None)
-            : postgres.Latest;
+        var server =
+            host.Response == HostResponse.Refused
+                ? await postgres.ProbeAsync(Now + ProbeTimeout, CancellationToken.None)
+                : postgres.Latest;
         view = (_view ?? view) with { Postgres = server };
-        var areAlive = members
-            .Zip(hosts, (member, host) => EarlyTakeoverPolicy.IsAlive(view, member.Name, host.Response))
-            .ToList();
-        if (areAlive.All(isAlive => isAlive == true))
+        var isAlive = EarlyTakeoverPolicy.IsAlive(view, member.Name, host.Response);
+        if (isAlive == true)
         {
             _nextChallengeAt = default;
             StartAnswer(challenge);
         }
 
-        var lost = members.Where((_, index) => areAlive[index] == false).FirstOrDefault();
+        var isLost = isAlive == false;
         if (loop.Node.State.Suspicion is null)
         {
-            if (lost is null)
+            if (!isLost)
             {
                 return;
             }
 
-            LogUnreachable(loop.Logger, lost.Name);
+            LogUnreachable(loop.Logger, member.Name);
         }
 
         var reading = postgres.ProbeAsync(Now + ProbeTimeout, CancellationToken.None);
         var hasReadDcs = await takeover.RefreshAsync(Now + DcsTimeout, CancellationToken.None);
         var received = ((await reading).Sql as SqlReading.Answered)?.Received;
         loop.Node.ApplyAndWake(
-            new HostsProbed(leader, challenge, IsReachable: lost is null, hasReadDcs, startedAt, Now)
+            new HostsProbed(leader, challenge, IsReachable: !isLost, hasReadDcs, host.StartedAt, Now)
             {
                 Received = received,
             }
         );
-        if (lost is not null && hasReadDcs)
+        if (isLost && hasReadDcs)
         {
-            await ChallengeIfDueAsync(view with { Dcs = dcs.Latest }, lost.Name);
+            await ChallengeIfDueAsync(view with { Dcs = dcs.Latest }, member.Name);
         }
     }
 
-    /// <summary>Probes the members until one probe fails or a result is needed, and returns the last results.</summary>
-    private async Task<HostReading[]> ProbeAsync(NodeView view, ImmutableArray<Member> members)
+    /// <summary>Probes the member until a probe fails or a result is needed, and returns the last result.</summary>
+    private async Task<HostReading> ProbeAsync(NodeView view, Member member)
     {
         using var repetition = new CancellationTokenSource();
-        _probes = (members, repetition);
+        _probe = (member, repetition);
         StopRepeatingIfNeeded(view);
         try
         {
-            return await Task.WhenAll(members.Select(ProbeOneAsync));
+            return await peers.ProbeHostAsync(member, repetition.Token);
         }
         finally
         {
-            _probes = null;
-        }
-
-        async Task<HostReading> ProbeOneAsync(Member member)
-        {
-            try
-            {
-                return await peers.ProbeHostAsync(member, repetition.Token);
-            }
-            finally
-            {
-                StopRepeating();
-            }
+            _probe = null;
         }
     }
 
     /// <summary>A successful probe matters only if it can answer a challenge or end a suspicion.</summary>
     private void StopRepeatingIfNeeded(NodeView view)
     {
-        if (_probes is not { Members: var probed })
+        if (_probe is not var (probed, repetition))
         {
             return;
         }
 
-        var wanted = EarlyTakeoverPolicy.GetProbedMembers(view);
-        var isUnchanged = probed.Select(GetTarget).SequenceEqual(wanted.Select(GetTarget));
+        var wanted = EarlyTakeoverPolicy.FindProbedMember(view);
+        var isUnchanged = wanted is not null && GetTarget(wanted) == GetTarget(probed);
         if (!isUnchanged || Challenge != DcsVersion.Absent || loop.Node.State.Suspicion is not null)
         {
-            StopRepeating();
+            repetition.Cancel();
         }
 
         static (NodeName, string?, string?, bool) GetTarget(Member member) =>
             (member.Name, member.ApiUrl, member.ConnUrl, member.HasPrimaryRole);
     }
-
-    private void StopRepeating() => _probes?.Repetition.Cancel();
 
     private async Task ChallengeIfDueAsync(NodeView view, NodeName lost)
     {

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Election;
@@ -78,17 +77,17 @@ internal static class EarlyTakeoverPolicy
         view.State.Leadership.Origin == LockOrigin.EarlyTakeover
         && (IsRequiredStandby(view) || view.Cluster?.Sync.Leader == view.Self);
 
-    /// <summary>Returns the members to probe: the leader, or on the leader, its synchronous standbys.</summary>
-    public static ImmutableArray<Member> GetProbedMembers(NodeView view)
+    /// <summary>Returns the member to probe: the leader, or on the leader, its synchronous standby.</summary>
+    public static Member? FindProbedMember(NodeView view)
     {
         if (view.State.Dcs.Last is not { LeaderMember: { } leader } cluster || !HasConsent(cluster))
         {
-            return [];
+            return null;
         }
 
         return leader.Name == view.Self
-            ? cluster.Members.RemoveAll(member => member.Name == view.Self || !cluster.Sync.Lists(member.Name))
-            : [leader];
+            ? cluster.Members.FirstOrDefault(member => member.Name != view.Self && cluster.Sync.Lists(member.Name))
+            : leader;
     }
 
     /// <summary>Returns whether a probed member's agent or server still exists; null if that is unknown.</summary>

@@ -4,7 +4,7 @@ using HaAgent.Model.Values;
 namespace HaAgent.Core.State.EarlyTakeover;
 
 /// <summary>
-/// A host has stopped responding: on a replica, that of the leader, and on the leader, that of a synchronous standby.
+/// A host has stopped responding: on a replica, that of the leader, and on the leader, that of its synchronous standby.
 /// </summary>
 /// <param name="First">The first round of probes that has failed.</param>
 /// <param name="Last">The latest round.</param>
@@ -48,7 +48,7 @@ public sealed record HostProbingStopped : NodeEvent;
 /// <summary>A round of probes has ended.</summary>
 /// <param name="Leader">The leader at the start of the round.</param>
 /// <param name="Challenge">The version of the challenge at the start of the round.</param>
-/// <param name="IsReachable">False if a probed member appears to be lost.</param>
+/// <param name="IsReachable">False if the probed member appears to be lost.</param>
 /// <param name="HasReadDcs">Whether a read of the DCS after the probes has succeeded.</param>
 public sealed record HostsProbed(
     NodeName Leader,
