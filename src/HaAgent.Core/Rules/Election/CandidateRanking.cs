@@ -60,41 +60,6 @@ internal static class CandidateRanking
         return better.FirstOrNull();
     }
 
-    /// <summary>Returns every reason why a member cannot become leader, according to its response.</summary>
-    /// <param name="target">
-    /// The old primary's final LSN, which the member must have reached. If this LSN is unknown, the member's lag behind
-    /// <paramref name="optime"/> must not exceed <paramref name="maximumLag"/>.
-    /// </param>
-    /// <param name="optime">The last LSN that the leader published in the DCS.</param>
-    /// <param name="clusterTimeline">
-    /// The cluster's current timeline; unknown unless <c>check_timeline</c> is on.
-    /// </param>
-    public static IEnumerable<TakeoverObstacle> FindTakeoverObstacles(
-        PeerReading? reading,
-        Lsn target,
-        Lsn optime,
-        ByteCount maximumLag,
-        Timeline clusterTimeline
-    )
-    {
-        if (reading?.Response is not PeerResponse.Answered peer)
-        {
-            return [TakeoverObstacle.NoPosition];
-        }
-
-        var isCaughtUp = target.IsKnown ? peer.Position >= target : optime.AheadOf(peer.Position) <= maximumLag;
-        (bool Applies, TakeoverObstacle Obstacle)[] checks =
-        [
-            (!peer.InRecovery, TakeoverObstacle.NotInRecovery),
-            (peer.HasWriteFault, TakeoverObstacle.WriteFault),
-            (peer.Tags.NoFailover, TakeoverObstacle.NoFailoverTag),
-            (peer.WatchdogFailed, TakeoverObstacle.WatchdogFailed),
-            (clusterTimeline.IsKnown && peer.Timeline < clusterTimeline, TakeoverObstacle.OldTimeline),
-            (!isCaughtUp, TakeoverObstacle.Behind),
-        ];
-        return checks.Where(check => check.Applies).Select(check => check.Obstacle);
-    }
-
     /// <summary>Returns the standbys that have reported a position, and could be elected.</summary>
     private static IEnumerable<(PeerReading Reading, PeerResponse.Answered Peer)> GetRivals(NodeView view)
     {
@@ -142,18 +107,4 @@ internal static class CandidateRanking
     /// <summary>A promotion must first replay all received WAL.</summary>
     private static bool HasLittleToReplay(Lsn position, Lsn replayed) =>
         replayed.IsKnown && position.AheadOf(replayed) <= CrashedWal.RedoPerSecond;
-}
-
-/// <summary>A reason why the leader does not hand over to a member.</summary>
-internal enum TakeoverObstacle
-{
-    NoPosition,
-    NotInRecovery,
-    WriteFault,
-    NoFailoverTag,
-    WatchdogFailed,
-    OldTimeline,
-
-    /// <summary>The member has not reached the final LSN, or exceeds <c>maximum_lag_on_failover</c>.</summary>
-    Behind,
 }

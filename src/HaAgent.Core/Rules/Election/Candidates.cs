@@ -62,7 +62,7 @@ internal static class Candidates
     /// <summary>Returns the members that could take over from this node.</summary>
     /// <param name="view">The current view.</param>
     /// <param name="requested">The only member to consider, or <see cref="NodeName.None"/> for all members.</param>
-    public static ImmutableArray<PeerAddress> GetFailoverTargets(NodeView view, NodeName requested)
+    public static ImmutableArray<PeerAddress> GetFailoverTargets(NodeView view, NodeName requested = default)
     {
         if (view.Cluster is not { } cluster)
         {
@@ -77,10 +77,6 @@ internal static class Candidates
             select new PeerAddress(member.Name, member.ApiUrl!), // The filter excludes null.
         ];
     }
-
-    /// <summary>Returns all members that could take over from this node.</summary>
-    public static ImmutableArray<PeerAddress> GetAllFailoverTargets(NodeView view) =>
-        GetFailoverTargets(view, NodeName.None);
 
     /// <summary>
     /// Like <see cref="GetFailoverTargets"/>, but omits the members that synchronous mode excludes from an election.
@@ -152,12 +148,9 @@ internal static class Candidates
         && view.At >= pollStart + GetFormerLeaderTimeout(view);
 
     /// <summary>Returns the decision to poll the other candidates, or to wait for the poll in progress.</summary>
-    public static Decision PollOthers(NodeView view) => Poll(view, GetOthers(view), PollTimeout, ReasonId.PollingPeers);
-
-    /// <summary>Returns the decision to poll the members, or to wait for the poll in progress.</summary>
-    public static Decision Poll(NodeView view, ImmutableArray<PeerAddress> peers, TimeSpan timeout, Reason reason) =>
+    public static Decision PollOthers(NodeView view) =>
         view.State.Peers.PollingSince is null
-            ? new Decision.PollPeers(peers, timeout, reason)
+            ? new Decision.PollPeers(GetOthers(view), PollTimeout, ReasonId.PollingPeers)
             : new Decision.Wait(ReasonId.WaitingForPeers, GetNextCheckTime(view));
 
     /// <summary>
@@ -205,14 +198,27 @@ internal static class Candidates
     ) => [.. peers.Select(peer => peer.Name).Where(name => !FindTakeoverObstacles(view, name, target).Any())];
 
     /// <summary>Returns every reason why <see cref="GetPeersAbleToTakeOver"/> omits a member.</summary>
-    public static IEnumerable<TakeoverObstacle> FindTakeoverObstacles(NodeView view, NodeName name, Lsn target) =>
-        CandidateRanking.FindTakeoverObstacles(
-            GetReading(view, name),
-            target,
-            GetLagReference(view, name),
-            view.Settings.MaximumLagOnFailover,
-            GetRequiredTimeline(view)
-        );
+    public static IEnumerable<TakeoverObstacle> FindTakeoverObstacles(NodeView view, NodeName name, Lsn target)
+    {
+        if (GetReading(view, name)?.Response is not PeerResponse.Answered peer)
+        {
+            return [TakeoverObstacle.NoPosition];
+        }
+
+        var lag = GetLagReference(view, name).AheadOf(peer.Position);
+        var isCaughtUp = target.IsKnown ? peer.Position >= target : lag <= view.Settings.MaximumLagOnFailover;
+        var requiredTimeline = GetRequiredTimeline(view);
+        (bool Applies, TakeoverObstacle Obstacle)[] checks =
+        [
+            (!peer.InRecovery, TakeoverObstacle.NotInRecovery),
+            (peer.HasWriteFault, TakeoverObstacle.WriteFault),
+            (peer.Tags.NoFailover, TakeoverObstacle.NoFailoverTag),
+            (peer.WatchdogFailed, TakeoverObstacle.WatchdogFailed),
+            (requiredTimeline.IsKnown && peer.Timeline < requiredTimeline, TakeoverObstacle.OldTimeline),
+            (!isCaughtUp, TakeoverObstacle.Behind),
+        ];
+        return checks.Where(check => check.Applies).Select(check => check.Obstacle);
+    }
 
     /// <summary>
     /// Returns the timeline that <c>check_timeline</c> requires of a candidate, or unknown if any timeline is accepted.
@@ -297,4 +303,18 @@ internal static class Candidates
             }
         }
     }
+}
+
+/// <summary>A reason why the leader does not hand over to a member.</summary>
+internal enum TakeoverObstacle
+{
+    NoPosition,
+    NotInRecovery,
+    WriteFault,
+    NoFailoverTag,
+    WatchdogFailed,
+    OldTimeline,
+
+    /// <summary>The member has not reached the final LSN, or exceeds <c>maximum_lag_on_failover</c>.</summary>
+    Behind,
 }

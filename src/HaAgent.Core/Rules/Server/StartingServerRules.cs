@@ -72,7 +72,7 @@ internal static class StartingServerRules
             return null;
         }
 
-        var candidates = Candidates.GetAllFailoverTargets(view);
+        var candidates = Candidates.GetFailoverTargets(view);
         if (
             Candidates.PollIfStale(
                 view,
