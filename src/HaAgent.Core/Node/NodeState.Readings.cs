@@ -242,7 +242,7 @@ public sealed partial record NodeState
                     ),
                 };
 
-            case null when !view.IsRunning() && view.Directory() is { } directory && WasPrimary(directory):
+            case null when !view.IsRunning() && view.Directory() is { WasPrimary: true, IsUnfinished: false } directory:
                 // After a promotion, pg_control shows the previous timeline until the first checkpoint. So keep the
                 // timeline that the agent last saw if that one is higher.
                 return this with
@@ -256,15 +256,6 @@ public sealed partial record NodeState
                 return this;
         }
     }
-
-    private static bool WasPrimary(DataDirectory.Initialized directory) =>
-        directory
-            is {
-                HasStandbySignal: false,
-                IsUnfinished: false,
-                HasBackupLabel: false,
-                State: not (ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery)
-            };
 
     /// <summary>
     /// Tracks a replica that fails to stream or receives no WAL. A lasting failure to stream schedules another

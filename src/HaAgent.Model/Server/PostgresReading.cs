@@ -144,6 +144,11 @@ public abstract record DataDirectory
         /// </summary>
         public CrashedWal? CrashedWal { get; init; }
 
+        /// <summary>Whether the server last ran as a primary, and is not set up to start in recovery.</summary>
+        public bool WasPrimary =>
+            this is { HasStandbySignal: false, HasBackupLabel: false }
+            && State is not (ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery);
+
         /// <summary>Whether the directory belongs to a primary that has not shut down cleanly.</summary>
         public bool IsCrashedPrimary =>
             this is { HasStandbySignal: false, HasBackupLabel: false }

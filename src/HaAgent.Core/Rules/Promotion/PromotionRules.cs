@@ -141,7 +141,7 @@ internal static class PromotionRules
         };
     }
 
-    private static Decision? ReleaseIfIneligible(NodeView view)
+    internal static Decision? ReleaseIfIneligible(NodeView view)
     {
         if (!view.HoldsLock() || Disqualification.Find(view) is not { } reason)
         {

@@ -3,6 +3,7 @@ using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Handover;
+using HaAgent.Core.Rules.Promotion;
 using HaAgent.Core.Rules.Repair;
 using HaAgent.Model.Values;
 using static HaAgent.Core.Decisions.Decision;
@@ -17,23 +18,17 @@ internal static class StandbyLeaderRules
 {
     public static readonly ImmutableArray<Rule> All =
     [
-        Rule.Automatic("C10", "Release the leader lock if this node is not eligible to lead.", ReleaseIfIneligible),
+        Rule.Automatic(
+            "C10",
+            "Release the leader lock if this node is not eligible to lead.",
+            PromotionRules.ReleaseIfIneligible
+        ),
         RepairRules.CompareTimelines,
         RepairRules.RestartAtUnusableRecord,
         .. SwitchoverRules.RequestChecks,
         new("C40", "Release the leader lock for a requested switchover or failover.", ReleaseForSwitchover),
         new("C90", "Continue as the standby leader.", ContinueAsStandbyLeader),
     ];
-
-    private static Decision? ReleaseIfIneligible(NodeView view)
-    {
-        if (!view.HasLease() || Disqualification.Find(view) is not { } reason)
-        {
-            return null;
-        }
-
-        return new ReleaseLock(Lsn.Unknown, view.Settings.Ttl, reason);
-    }
 
     private static Decision? ReleaseForSwitchover(NodeView view)
     {

@@ -242,14 +242,7 @@ internal static class StoppedServerRules
 
     /// <summary>Returns whether this node holds the lease and its server was a primary when it stopped.</summary>
     private static bool IsLeaderWithStoppedPrimary(NodeView view) =>
-        view.HasLease()
-        && view.Settings.Standby is null
-        && view.Directory()
-            is {
-                HasStandbySignal: false,
-                HasBackupLabel: false,
-                State: not (ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery)
-            };
+        view.HasLease() && view.Settings.Standby is null && view.Directory() is { WasPrimary: true };
 
     private static bool IsRequestedRestart(NodeView view) => view.State.Procedure is Restart;
 
