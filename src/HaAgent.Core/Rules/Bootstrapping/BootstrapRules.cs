@@ -109,8 +109,7 @@ internal static class BootstrapRules
             return null;
         }
 
-        var reason = new Reason(ReasonId.RegisteringCluster, new Facts { Text = systemId });
-        return new WriteInitializeKey(systemId, KeyExists: cluster.Initialize is not null, reason);
+        return new WriteInitializeKey(systemId, KeyExists: cluster.Initialize is not null, ReasonId.RegisteringCluster);
     }
 
     private static Decision? WriteInitialConfig(NodeView view) =>

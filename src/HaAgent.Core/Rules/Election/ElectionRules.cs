@@ -302,7 +302,7 @@ internal static class ElectionRules
     private static Decision? AcquireAsBestCandidate(NodeView view) => Acquire(view, ReasonId.AcquiringAsBestCandidate);
 
     private static AcquireLock Acquire(NodeView view, ReasonId reasonId) =>
-        new(new Reason(reasonId, new Facts { LocalLsn = view.Position() })) { Origin = GetLockOrigin(view, reasonId) };
+        new(reasonId) { Origin = GetLockOrigin(view, reasonId) };
 
     private static LockOrigin GetLockOrigin(NodeView view, ReasonId reasonId)
     {

@@ -95,10 +95,7 @@ internal static class FencingRules
             return null;
         }
 
-        return new Fence(
-            authority.GuardAt,
-            new Reason(ReasonId.LockNotConfirmed, new Facts { Deadline = authority.Until })
-        );
+        return new Fence(authority.GuardAt, ReasonId.LockNotConfirmed);
     }
 
     private static Decision? FenceIfWalPositionRegressed(NodeView view)

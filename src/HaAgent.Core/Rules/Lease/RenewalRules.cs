@@ -122,8 +122,7 @@ internal static class RenewalRules
         // The lease is unconfirmed, but not known to be lost. If the last DCS reading showed this node's leader key and
         // the key has disappeared since, the renewal creates it again. That is allowed only for an unconfirmed lease:
         // an agent that has lost a confirmed lease must not recreate the key.
-        var reason = new Reason(ReasonId.ConfirmingLock, new Facts { Deadline = view.Authority.Until });
-        return new RenewLease(MayCreate: view.HasLeaderKey(), reason);
+        return new RenewLease(MayCreate: view.HasLeaderKey(), ReasonId.ConfirmingLock);
     }
 
     private static Decision? RenewWhenDue(NodeView view)
@@ -134,10 +133,7 @@ internal static class RenewalRules
         }
 
         var reasonId = view.IsDcsUnavailable() ? ReasonId.DcsUnavailable : ReasonId.RenewalDue;
-        return new RenewLease(
-            MayCreate: false,
-            new Reason(reasonId, new Facts { Deadline = view.State.Leadership.Authority.Until })
-        );
+        return new RenewLease(MayCreate: false, reasonId);
     }
 
     private static bool ShouldKeepLease(NodeView view)

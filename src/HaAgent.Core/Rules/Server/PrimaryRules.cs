@@ -73,9 +73,7 @@ internal static class PrimaryRules
     }
 
     private static Decision? WaitForDcs(NodeView view) =>
-        view.IsDcsUnavailable()
-            ? new Wait(new Reason(ReasonId.DcsUnavailable, new Facts { Deadline = view.Authority.Until }))
-            : null;
+        view.IsDcsUnavailable() ? new Wait(ReasonId.DcsUnavailable) : null;
 
     private static Decision? FenceIfTimelineIsBehind(NodeView view)
     {
@@ -110,8 +108,7 @@ internal static class PrimaryRules
             return null;
         }
 
-        var reason = new Reason(ReasonId.ConfirmingLock, new Facts { Deadline = view.Authority.Until });
-        return new Wait(reason, view.State.Leadership.RenewAt);
+        return new Wait(ReasonId.ConfirmingLock, view.State.Leadership.RenewAt);
     }
 
     private static Decision? ContinueWithoutLock(NodeView view)
@@ -139,6 +136,5 @@ internal static class PrimaryRules
         return new StartJob(new JobSpec.StopForDemotion(), reason);
     }
 
-    private static Decision? ContinueAsLeader(NodeView view) =>
-        new Wait(new Reason(ReasonId.Leading, new Facts { Node = view.Self }));
+    private static Decision? ContinueAsLeader(NodeView view) => new Wait(ReasonId.Leading);
 }

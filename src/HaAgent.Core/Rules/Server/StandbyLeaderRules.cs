@@ -43,6 +43,5 @@ internal static class StandbyLeaderRules
         return new ReleaseLock(Lsn.Unknown, view.Settings.LoopWait, reason);
     }
 
-    private static Decision? ContinueAsStandbyLeader(NodeView view) =>
-        new Wait(new Reason(ReasonId.LeadingStandbyCluster, new Facts { Node = view.Self }));
+    private static Decision? ContinueAsStandbyLeader(NodeView view) => new Wait(ReasonId.LeadingStandbyCluster);
 }
