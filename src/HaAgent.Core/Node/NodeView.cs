@@ -115,15 +115,16 @@ public sealed record RequestView(long Id, OperatorRequest Request, Instant Recei
 /// The running job as the rules see it. A job is a background action such as a start or pg_rewind. At most one job runs
 /// at a time.
 /// </summary>
-/// <param name="PendingPermission">
-/// The permission that the job is waiting for before a destructive step, or null.
+/// <param name="AwaitsPermission">
+/// Whether the job waits for permission to run pg_rewind or to remove the data directory. The HA loop grants or denies
+/// it based on the current state of the cluster (S5 and S6 in docs/develop/invariants.md).
 /// </param>
 public sealed record JobView(
     long Id,
     JobSpec Spec,
     Instant StartedAt,
     JobPhase Phase,
-    PermissionKind? PendingPermission,
+    bool AwaitsPermission,
     bool IsCancelRequested
 )
 {

@@ -77,7 +77,7 @@ internal sealed class JobRunner(
             spec,
             Instant.Now(loop.Clock),
             JobPhase.Other,
-            PendingPermission: null,
+            AwaitsPermission: false,
             IsCancelRequested: false
         );
         _cancellation = new CancellationTokenSource();
@@ -99,7 +99,7 @@ internal sealed class JobRunner(
     {
         if (Current is { } job && job.Id == id)
         {
-            Current = job with { PendingPermission = null };
+            Current = job with { AwaitsPermission = false };
             _permission?.TrySetResult(granted);
         }
     }
@@ -185,11 +185,7 @@ internal sealed class JobRunner(
             case JobSpec.CheckDivergence check:
                 return await CheckDivergenceAsync(check, cancellationToken);
             case JobSpec.Rewind rewind:
-                return await Data.RewindAsync(
-                    rewind,
-                    () => RequestPermissionAsync(PermissionKind.RewindDataDirectory),
-                    cancellationToken
-                );
+                return await Data.RewindAsync(rewind, RequestPermissionAsync, cancellationToken);
             case JobSpec.CopySlots copy:
                 return await CopySlotsAsync(copy, cancellationToken);
             case JobSpec.Discard discard:
@@ -244,7 +240,7 @@ internal sealed class JobRunner(
     }
 
     private async Task<JobResult> DiscardAsync(JobSpec.Discard discard, CancellationToken cancellationToken) =>
-        discard.Leader is null || await RequestPermissionAsync(PermissionKind.DiscardDataDirectory)
+        discard.Leader is null || await RequestPermissionAsync()
             ? await Data.DiscardAsync(discard, GetExpectedSystemIdentifier(discard), cancellationToken)
             : new JobResult.Failed(DataDirectorySteps.PermissionDeniedMessage);
 
@@ -253,10 +249,10 @@ internal sealed class JobRunner(
             ? discard.SystemIdentifier
             : (postgres.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier ?? "";
 
-    private Task<bool> RequestPermissionAsync(PermissionKind kind)
+    private Task<bool> RequestPermissionAsync()
     {
         _permission = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
-        Current = Current! with { PendingPermission = kind }; // Not null: a job is running.
+        Current = Current! with { AwaitsPermission = true }; // Not null: a job is running.
         Changed?.Invoke();
         return _permission.Task;
     }

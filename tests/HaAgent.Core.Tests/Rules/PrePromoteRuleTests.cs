@@ -101,7 +101,7 @@ public class PrePromoteRuleTests
             if (Decider.Decide(view).Decision is Decision.StartJob { Job: JobSpec.PrePromote script })
             {
                 startCount++;
-                var next = Decider.Decide(view with { Job = new(1, script, view.At, JobPhase.Other, null, false) });
+                var next = Decider.Decide(view with { Job = new(1, script, view.At, JobPhase.Other, false, false) });
                 Assert.False(next.Decision is Decision.CancelJob, $"seed {seed}: {next}");
                 Assert.True(
                     view.At < view.State.Leadership.Authority.FenceAt,

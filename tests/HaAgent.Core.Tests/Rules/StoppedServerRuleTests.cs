@@ -192,7 +192,7 @@ public class StoppedServerRuleTests
         static Given AwaitingPermission(Given given) =>
             given.WithJob(
                 new JobSpec.Discard(DiscardReason.DivergedTimelines, new(new("a"), "postgres://a:5432/postgres")),
-                PermissionKind.DiscardDataDirectory
+                awaitsPermission: true
             );
     }
 

@@ -355,8 +355,8 @@ internal sealed class Given
                 s.With(new() { Loss = new(Now, new(leader), cause, early ? Now + _view.Settings.Ttl : null) })
             );
 
-    public Given WithJob(JobSpec spec, PermissionKind? permission = null) =>
-        With(view => view with { Job = new(1, spec, view.At, JobPhase.Other, permission, false) });
+    public Given WithJob(JobSpec spec, bool awaitsPermission = false) =>
+        With(view => view with { Job = new(1, spec, view.At, JobPhase.Other, awaitsPermission, false) });
 
     public Given WithRestRequest(OperatorRequest request) =>
         With(view => view with { Requests = [new RequestView(1, request, view.At, false)] });

@@ -36,7 +36,7 @@ internal static class RunningJobRules
 
     private static Decision? GrantOrDenyPermission(NodeView view)
     {
-        if (view.Job is not { } job || job.PendingPermission is null)
+        if (view.Job is not { AwaitsPermission: true } job)
         {
             return null;
         }

@@ -334,19 +334,6 @@ public enum JobPhase
 /// <param name="Position">The LSN up to which the standby already has the WAL.</param>
 public sealed record WalRecipient(PeerAddress Address, string PublicKey, Lsn Position);
 
-/// <summary>
-/// The destructive steps for which a job needs permission. The HA loop grants or denies each permission based on the
-/// current state of the cluster (S5 and S6 in docs/develop/invariants.md).
-/// </summary>
-public enum PermissionKind
-{
-    /// <summary>Run pg_rewind on the data directory.</summary>
-    RewindDataDirectory,
-
-    /// <summary>Remove a data directory that has been in use in this cluster.</summary>
-    DiscardDataDirectory,
-}
-
 /// <summary>How a job ended.</summary>
 public abstract record JobResult
 {

@@ -189,9 +189,7 @@ internal static class RandomViews
             given.WithRestRequest(new OperatorRequest.Switchover(new("a"), new(Pick(random, "", "b", "z"))))
         );
         Maybe(random, 6, () => given.WithRestRequest(RandomRequest(random)));
-        Maybe(random, 6, () =>
-            given.WithJob(RandomJob(random), Pick<PermissionKind?>(random, null, PermissionKind.RewindDataDirectory))
-        );
+        Maybe(random, 6, () => given.WithJob(RandomJob(random), Pick(random, false, true)));
     }
 
     private static void ChangePeers(Given given, Random random)

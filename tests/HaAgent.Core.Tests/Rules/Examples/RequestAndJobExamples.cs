@@ -163,12 +163,12 @@ internal static class RequestAndJobExamples
         Expect<Decision.RespondToPermissionRequest>(
             ReasonId.PermissionGranted,
             "pg_rewind requests permission, and the leader is the running primary of this cluster",
-            Given.Stopped().WithJob(Rewind, PermissionKind.RewindDataDirectory)
+            Given.Stopped().WithJob(Rewind, awaitsPermission: true)
         ),
         Expect<Decision.RespondToPermissionRequest>(
             ReasonId.PermissionDenied,
             "pg_rewind requests permission, and there is no leader",
-            Given.Stopped().WithoutLeader().WithJob(Rewind, PermissionKind.RewindDataDirectory)
+            Given.Stopped().WithoutLeader().WithJob(Rewind, awaitsPermission: true)
         ),
         Expect<Decision.CancelJob>(
             ReasonId.ShutdownCancelsJob,

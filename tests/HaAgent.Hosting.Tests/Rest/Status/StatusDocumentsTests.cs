@@ -50,7 +50,7 @@ public class StatusDocumentsTests
             node.Stop(losesData: true).RunUntilStable();
         }
 
-        var job = new JobView(1, new JobSpec.BaseBackup(null, IsSourceLeader: true), default, default, null, false);
+        var job = new JobView(1, new JobSpec.BaseBackup(null, IsSourceLeader: true), default, default, false, false);
         var view = node.View with { Job = hasJob ? job : null };
         var status = NodeStatusBuilder.Replica(TestApiServer.Clock) with { View = view };
         await using var api = await TestApiServer.StartAsync(status);
