@@ -22,7 +22,6 @@ public class LocalPostgresServerTests
         Assert.False(sql.InRecovery);
         Assert.Equal(1u, sql.Timeline.Value);
         Assert.True(sql.Flushed.IsKnown);
-        Assert.True(sql.CheckpointOnCurrentTimeline);
         Assert.Equal(
             "t",
             await a.QueryAsync("SELECT rolreplication::text::char(1) FROM pg_roles WHERE rolname = 'replicator'")

@@ -175,7 +175,7 @@ public sealed partial record NodeState
             FenceStarted { IsStartTimeout: true } started => this with
             {
                 Server = Server
-                    .WithStartFailed(asPrimary: true, "the start took longer than primary_start_timeout", started.At)
+                    .WithStartFailed("the start took longer than primary_start_timeout", started.At)
                     .WithFenceStarted(),
             },
             FenceStarted => this with { Server = Server.WithFenceStarted() },

@@ -173,7 +173,7 @@ public sealed partial record NodeState
     private NodeState RecordStartFailure(bool asPrimary, string detail, Instant at) =>
         this with
         {
-            Server = Server.WithStartFailed(asPrimary, detail, at),
+            Server = Server.WithStartFailed(detail, at),
 
             // PostgreSQL refuses to start a standby that has replayed WAL beyond the switch point of a newer timeline.
             Divergence = asPrimary ? Divergence : Divergence.WithCheckDueUnlessDiverged(),

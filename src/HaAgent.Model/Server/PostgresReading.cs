@@ -300,12 +300,6 @@ public abstract record SqlReading
         public DateTimeOffset? PostmasterStartTime { get; init; }
 
         /// <summary>
-        /// Whether the server is a primary whose latest checkpoint is on the current timeline. After a promotion, this
-        /// becomes true when the first checkpoint is complete.
-        /// </summary>
-        public bool CheckpointOnCurrentTimeline { get; init; }
-
-        /// <summary>
         /// The default <c>synchronous_commit</c> of the server, for example <c>on</c> or <c>remote_apply</c>.
         /// </summary>
         public string SynchronousCommit { get; init; } = "on";

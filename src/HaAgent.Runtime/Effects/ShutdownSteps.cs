@@ -428,7 +428,7 @@ internal sealed class ShutdownSteps(
             return new JobResult.Failed("the control file could not be read after the shutdown");
         }
 
-        return new JobResult.ShutDown(facts, standbys, await postgres.WaitForExitAsync(Now, CancellationToken.None));
+        return new JobResult.ShutDown(facts, standbys);
     }
 
     private static ImmutableArray<NodeName> GetStreamingStandbys(PostgresReading reading) =>

@@ -31,12 +31,7 @@ public class NodeProblemTests
         var stopped = Given
             .Stopped()
             .WithState(s =>
-                s.With(
-                    new()
-                    {
-                        LastStartFailure = new(Given.Now, AsPrimary: false, "FATAL:  out of memory, password=secret"),
-                    }
-                )
+                s.With(new() { LastStartFailure = new(Given.Now, "FATAL:  out of memory, password=secret") })
             );
         Assert.Matches(
             "^PostgreSQL does not start: there is not enough memory(?!.*secret)",

@@ -498,20 +498,4 @@ public class NodeStateTransitionTests
         );
         Assert.Equal(Given.Now + TimeSpan.FromSeconds(10), after.Leadership.RenewAt);
     }
-
-    [Fact]
-    public void RecordsRoleOfFailedStart()
-    {
-        var failed = new JobResult.Started(StartOutcome.Failed, "no space left");
-        Assert.True(
-            StateAfter
-                .Job(new(), HaSettings.Default, new JobSpec.StartPrimary(default, default, ""), failed, Later)
-                .Server.LastStartFailure!.AsPrimary
-        );
-        Assert.False(
-            StateAfter
-                .Job(new(), HaSettings.Default, new JobSpec.StartReplica(null, default, ""), failed, Later)
-                .Server.LastStartFailure!.AsPrimary
-        );
-    }
 }

@@ -37,7 +37,6 @@ internal static class SimProbeQuery
             ReplicationState = GetReplicationState(instance, hasArchive),
             RestoreCommand = hasArchive ? "cp /archive/%f %p" : null,
             PostmasterStartTime = Epoch + instance.StartedAt,
-            CheckpointOnCurrentTimeline = !instance.IsInRecovery && controlFileTimeline == branch.TimelineId,
             SynchronousStandbyNames = instance.SyncRep.Names,
             IsCheckpointerIdle = instance.SyncRep.Names.Length > 0 && instance.SyncRep.IsCheckpointerIdle,
             HasWaitingCommits = instance.Transactions.HasWaitingCommits,

@@ -71,7 +71,6 @@ internal sealed class SimReadingCache
             || a.RestoreCommand != b.RestoreCommand
             || a.SynchronousStandbyNames != b.SynchronousStandbyNames
             || a.PostmasterStartTime != b.PostmasterStartTime
-            || a.CheckpointOnCurrentTimeline != b.CheckpointOnCurrentTimeline
             || SendersDiffer(a, b)
             || SlotsDiffer(a, b);
     }

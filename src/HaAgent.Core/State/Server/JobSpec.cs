@@ -366,8 +366,7 @@ public abstract record JobResult
     public sealed record Started(StartOutcome Outcome, string Detail) : JobResult;
 
     /// <summary>The server has written its shutdown checkpoint and can write no more WAL.</summary>
-    public sealed record ShutDown(ControlFacts Facts, ImmutableArray<NodeName> StreamingStandbys, bool Exited)
-        : JobResult;
+    public sealed record ShutDown(ControlFacts Facts, ImmutableArray<NodeName> StreamingStandbys) : JobResult;
 
     public sealed record DivergenceChecked(DivergenceFacts Facts) : JobResult;
 

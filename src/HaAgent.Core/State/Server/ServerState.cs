@@ -281,10 +281,10 @@ public sealed record ServerState
             EarlyCrashCount = asPrimary ? EarlyCrashCount : 0,
         };
 
-    internal ServerState WithStartFailed(bool asPrimary, string detail, Instant at) =>
+    internal ServerState WithStartFailed(string detail, Instant at) =>
         this with
         {
-            LastStartFailure = new StartFailure(at, asPrimary, detail),
+            LastStartFailure = new StartFailure(at, detail),
         };
 
     /// <summary>Records the start of a requested restart or reinitialization, which clears all backoffs.</summary>
@@ -316,7 +316,7 @@ public sealed record ServerState
 
     /// <summary>Records that a replica was created, but did not start.</summary>
     internal ServerState WithNewReplicaFailed(string detail, Instant at) =>
-        WithStartFailed(asPrimary: false, detail, at) with
+        WithStartFailed(detail, at) with
         {
             RepairFailedAt = at,
             HasCreatedReplica = true,
@@ -410,4 +410,4 @@ public sealed record TimelineComparison(Instant At, bool WasForIncompleteRecord,
     public Instant? AbandonedTimelineFoundAt { get; init; }
 }
 
-public sealed record StartFailure(Instant At, bool AsPrimary, string Detail);
+public sealed record StartFailure(Instant At, string Detail);

@@ -41,7 +41,6 @@ internal static class ProbeRow
             ReplayBlocker = (string?)row[ProbeColumn.ReplayBlocker],
             RestoreCommand = restoreCommand.Length > 0 ? restoreCommand : null,
             PostmasterStartTime = ReadTimestamp(row, ProbeColumn.PostmasterStartTime),
-            CheckpointOnCurrentTimeline = !inRecovery && checkpointTimeline == timeline,
             SynchronousCommit = (string)row[ProbeColumn.SynchronousCommit]!,
             HasLocalCommitOverride = row[ProbeColumn.HasLocalCommitOverride] is true,
             MeetsRewindRequirements = row[ProbeColumn.MeetsRewindRequirements] is true,

@@ -313,7 +313,7 @@ internal static class CrashHandoverExamples
             );
 
     private static Given AfterFailedStart(this Given given) =>
-        given.WithState(s => s.With(new() { LastStartFailure = new(Given.Now, true, "no space left") }));
+        given.WithState(s => s.With(new() { LastStartFailure = new(Given.Now, "no space left") }));
 
     internal static Given Covered() => Crashed().WithStandby("b", Final).WithStandby("c", Final);
 

@@ -439,16 +439,7 @@ internal static class RandomViews
         );
         Maybe(random, 8, () =>
             given.WithState(s =>
-                s.With(
-                    new()
-                    {
-                        LastStartFailure = new(
-                            Given.Now - RandomOffset(random, 20),
-                            random.Next(2) == 0,
-                            "no space left"
-                        ),
-                    }
-                )
+                s.With(new() { LastStartFailure = new(Given.Now - RandomOffset(random, 20), "no space left") })
             )
         );
         Maybe(random, 8, () =>

@@ -49,7 +49,7 @@ internal static class StoppedServerExamples
         Expect<Decision.ReleaseLock>(
             ReasonId.StartFailedAsLeader,
             "The leader's server has failed to start",
-            CrashedLeader().WithState(s => s.With(new() { LastStartFailure = new(Given.Now, true, "no space left") }))
+            CrashedLeader().WithState(s => s.With(new() { LastStartFailure = new(Given.Now, "no space left") }))
         ),
         Expect<Decision.ReleaseLock>(
             ReasonId.StartFailedAsLeader,
@@ -58,7 +58,7 @@ internal static class StoppedServerExamples
                 .Stopped()
                 .WithLeader("b")
                 .WithLease(TimeSpan.Zero)
-                .WithState(s => s.With(new() { LastStartFailure = new(Given.Now, false, "no space left") }))
+                .WithState(s => s.With(new() { LastStartFailure = new(Given.Now, "no space left") }))
         ),
         Expect<Decision.ReleaseLock>(
             ReasonId.PrePromoteCanceled,
@@ -227,7 +227,7 @@ internal static class StoppedServerExamples
         Expect<Decision.Wait>(
             ReasonId.StartFailedBackoff,
             "The last start has just failed",
-            Given.Stopped().WithState(s => s.With(new() { LastStartFailure = new(Given.Now, false, "port in use") }))
+            Given.Stopped().WithState(s => s.With(new() { LastStartFailure = new(Given.Now, "port in use") }))
         ),
         Expect<JobSpec.StartReplica>(
             ReasonId.StartAsReplica,

@@ -38,7 +38,7 @@ public class ExhaustedConnectionsTests
         Assert.True(applied.Succeeded, applied.Detail);
 
         var primary = await b.ProbeAsync();
-        Assert.True(primary is { InRecovery: false, CheckpointOnCurrentTimeline: true, Timeline.Value: 2 });
+        Assert.True(primary is { InRecovery: false, Timeline.Value: 2 });
         Assert.Equal(["a", "c"], primary.Slots.Select(slot => slot.Name).Order());
         Assert.True(await clients.IsServerFullAsync(TestServer.Cancellation));
         await b.StopAsync();
