@@ -127,11 +127,9 @@ public abstract record Decision
     public sealed record ClearFailoverRequest(DcsVersion Version, Reason Reason) : Decision(Reason);
 
     /// <summary>
-    /// Remove the schedule from a switchover request that is due, which makes it an immediate request.
+    /// Rewrite a switchover request as an immediate one for this candidate. That starts a scheduled request that is
+    /// due, or completes a request that names no candidate.
     /// </summary>
-    public sealed record StartScheduledSwitchover(Reason Reason) : Decision(Reason);
-
-    /// <summary>Write a candidate into a switchover request that names none.</summary>
     public sealed record SetSwitchoverCandidate(NodeName Candidate, Reason Reason) : Decision(Reason);
 
     /// <summary>

@@ -186,11 +186,6 @@ internal sealed class DcsEffects(
     }
 
     /// <summary>
-    /// Turns the scheduled switchover request into an immediate one, unless the request was changed or withdrawn.
-    /// </summary>
-    public void StartScheduledSwitchover(NodeView view) => SetCandidate(view, view.Cluster!.Failover.Candidate);
-
-    /// <summary>
     /// Rewrites the switchover request as an immediate one for the given candidate, unless the request has changed
     /// since it was read.
     /// </summary>

@@ -126,9 +126,6 @@ internal sealed class DecisionExecutor(
             case Decision.SetSwitchoverCandidate setCandidate:
                 dcs.SetCandidate(view, setCandidate.Candidate);
                 break;
-            case Decision.StartScheduledSwitchover:
-                dcs.StartScheduledSwitchover(view);
-                break;
             default:
                 throw new UnreachableException();
         }

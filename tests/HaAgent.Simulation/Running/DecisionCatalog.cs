@@ -23,7 +23,7 @@ internal static class DecisionCatalog
             PollingPeers,
             RequestPollingCandidates
         ),
-        .. Kinds<Decision.StartScheduledSwitchover>(RequestScheduleDue),
+        .. Kinds<Decision.SetSwitchoverCandidate>(RequestScheduleDue),
         .. Kinds<Decision.CancelJob>(JobCanceledForElection, PrePromoteCanceled),
         .. Kinds<Decision.CreateInitializeKey>(AcquiringInitializeKey),
         .. Kinds<Decision.ResolveScheduledRestart>(ScheduledRestartDue, ScheduledRestartDropped),

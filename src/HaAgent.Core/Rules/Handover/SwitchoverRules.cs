@@ -107,9 +107,8 @@ internal static class SwitchoverRules
             return null;
         }
 
-        return new StartScheduledSwitchover(
-            new Reason(ReasonId.RequestScheduleDue, new Facts { Text = IsoTime.Format(scheduledAt) })
-        );
+        var reason = new Reason(ReasonId.RequestScheduleDue, new Facts { Text = IsoTime.Format(scheduledAt) });
+        return new SetSwitchoverCandidate(view.Cluster!.Failover.Candidate, reason); // The schedule is from the DCS.
     }
 
     private static Decision? WaitForSchedule(NodeView view)

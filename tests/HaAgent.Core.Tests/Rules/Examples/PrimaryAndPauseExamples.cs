@@ -96,7 +96,7 @@ internal static class PrimaryAndPauseExamples
             "A scheduled switchover is overdue",
             WithScheduledSwitchover(Given.Primary(), secondsAgo: 60)
         ),
-        Expect<Decision.StartScheduledSwitchover>(
+        Expect<Decision.SetSwitchoverCandidate>(
             ReasonId.RequestScheduleDue,
             "A scheduled switchover is due",
             WithScheduledSwitchover(Given.Primary(), secondsAgo: 0)

@@ -131,7 +131,7 @@ internal static class StandbyClusterExamples
             "A switchover names the standby leader as the candidate",
             StandbyLeader().WithFailoverRequest("a", "a")
         ),
-        Expect<Decision.StartScheduledSwitchover>(
+        Expect<Decision.SetSwitchoverCandidate>(
             ReasonId.RequestScheduleDue,
             "A scheduled switchover of a standby cluster is due",
             LeaderWithScheduledSwitchover(0)
