@@ -1,7 +1,6 @@
 using HaAgent.Core.State.Promotion;
 using HaAgent.Core.State.Repair;
 using HaAgent.Core.State.Server;
-using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;

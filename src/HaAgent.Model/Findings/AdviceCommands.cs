@@ -95,8 +95,6 @@ public sealed class AdviceCommands(string scope, NodeName member)
 
     public string List() => Ctl("list");
 
-    public string Version() => Ctl("version");
-
     public string Resume() => Ctl("resume");
 
     public string Reload() => Ctl("reload", member.Value);

@@ -9,7 +9,6 @@ using HaAgent.Core.State.Server;
 using HaAgent.Diagnostics.Events;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
-using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Context;
 using HaAgent.Runtime.Effects;
@@ -364,7 +363,6 @@ internal sealed class Cycle(
                         or ReasonId.SteppedDown
                         or ReasonId.KilledProcessesRemain
                         or ReasonId.StartFailedAsLeader
-                        or ReasonId.StartTimedOut
                         or ReasonId.PromotionFailed
                         or ReasonId.PrePromoteFailed
                         or ReasonId.GuardFired

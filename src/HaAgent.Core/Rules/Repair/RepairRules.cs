@@ -7,7 +7,6 @@ using HaAgent.Core.Rules.Jobs;
 using HaAgent.Core.State.Repair;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Server;
-using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using static HaAgent.Core.Decisions.Decision;
 

@@ -3,7 +3,6 @@ using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Handover;
-using HaAgent.Core.Rules.Jobs;
 using HaAgent.Core.Rules.Repair;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Server;

@@ -11,7 +11,6 @@ using HaAgent.Core.Rules.Promotion;
 using HaAgent.Core.Rules.Repair;
 using HaAgent.Core.Rules.Requests;
 using HaAgent.Core.State.Server;
-using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using static HaAgent.Core.Decisions.Decision;
 

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Features.Health.Scheduling;
 using HaAgent.Features.Health.Server;
-using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
 using HaAgent.Platform.Network;
