@@ -29,15 +29,11 @@ internal static class Disqualification
             yield return ReasonId.RewindNeeded;
         }
 
-        var unsafeSettings = settings
-            .Unsupported.Where(setting => setting.EndangersCommits)
-            .Select(setting => setting.Name)
-            .ToList();
-        if (unsafeSettings.Count > 0)
+        if (!settings.Unsupported.IsEmpty)
         {
             yield return new Reason(
                 ReasonId.UnsupportedSettings,
-                new Facts { Text = string.Join(", ", unsafeSettings) }
+                new Facts { Text = string.Join(", ", settings.Unsupported) }
             );
         }
 

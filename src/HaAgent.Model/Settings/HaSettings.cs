@@ -118,11 +118,9 @@ public sealed record HaSettings
     /// <summary>How long a callback or <c>before_stop</c> may run (<c>haagent.script_timeout</c>).</summary>
     public TimeSpan ScriptTimeout { get; init; } = ScriptSchema.Timeout.DefaultValue;
 
-    /// <summary>The settings that this node cannot honor; normally empty.</summary>
-    /// <remarks>
-    /// The node must not become leader while any entry has <see cref="UnsupportedSetting.EndangersCommits"/> set.
-    /// </remarks>
-    public ImmutableArray<UnsupportedSetting> Unsupported { get; init; } = [];
+    /// <summary>The settings that this node cannot honor, as messages name them; normally empty.</summary>
+    /// <remarks>Ignoring one could lose acknowledged commits, so the node must not become leader.</remarks>
+    public ImmutableArray<string> Unsupported { get; init; } = [];
 
     /// <summary>
     /// The invalid settings in the dynamic configuration. Most are replaced by their last valid value or their default;
@@ -173,10 +171,3 @@ public sealed record HaSettings
             RetryTimeout = timing.RetryTimeout,
         };
 }
-
-/// <summary>A setting that this node cannot honor.</summary>
-/// <param name="Name">
-/// The setting as messages name it, usually its full path, such as <c>postgresql.pre_promote</c>.
-/// </param>
-/// <param name="EndangersCommits">Whether ignoring the setting could lose acknowledged commits.</param>
-public sealed record UnsupportedSetting(string Name, string Value, bool EndangersCommits);

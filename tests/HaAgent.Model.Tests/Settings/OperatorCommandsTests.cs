@@ -59,10 +59,7 @@ public class OperatorCommandsTests
     public void BlocksPromotion_WhenPrePromoteIsMalformed()
     {
         var settings = Read("""{"postgresql":{"pre_promote":"may 'lead","before_stop":"may 'stop"}}""", null);
-        Assert.Equal(
-            ("the invalid postgresql.pre_promote", true),
-            (Assert.Single(settings.Unsupported).Name, settings.Unsupported[0].EndangersCommits)
-        );
+        Assert.Equal("the invalid postgresql.pre_promote", Assert.Single(settings.Unsupported));
         Assert.Empty(Read("""{"postgresql":{"pre_promote":"may lead"}}""", null).Unsupported);
     }
 

@@ -173,7 +173,7 @@ public class PermanentSlotTests
     {
         var ineligible = WithPermanentSlots(Given.Replica())
             .WithTags(t => t with { NoFailover = true })
-            .WithSettings(s => s with { Unsupported = [new("postgresql.pre_promote", "", EndangersCommits: true)] });
+            .WithSettings(s => s with { Unsupported = ["postgresql.pre_promote"] });
         Assert.DoesNotContain(GetChanges(ineligible, Physical("backup"), Logical("cdc")), change =>
             change is SlotChange.Drop
         );

@@ -54,11 +54,7 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
             return settings;
         }
 
-        var guessedSettings = (hasLastGood ? [] : Critical).Select(setting => new UnsupportedSetting(
-            $"the invalid {setting.Key}",
-            "",
-            EndangersCommits: true
-        ));
+        var guessedSettings = (hasLastGood ? [] : Critical).Select(setting => $"the invalid {setting.Key}");
         return settings with
         {
             InvalidSettings = Invalid,

@@ -18,11 +18,7 @@ internal static class ReplicaExamples
 {
     private static readonly ulong DefaultLsn = Given.DefaultLsn.Value;
     private static readonly Instant AfterLeaderLoss = Given.Now + TimeSpan.FromMilliseconds(1);
-    private static readonly UnsupportedSetting Unsupported = new(
-        "postgresql.pre_promote",
-        "ask 'me",
-        EndangersCommits: true
-    );
+    private const string Unsupported = "postgresql.pre_promote";
 
     private static Given LockHolder() => Given.Replica().WithLeader("b").WithLease(TimeSpan.Zero);
 
