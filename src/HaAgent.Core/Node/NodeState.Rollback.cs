@@ -458,7 +458,7 @@ public sealed partial record NodeState
     }
 
     private bool IsStreamingWithoutDivergence(NodeView view) =>
-        view.Sql() is { IsStreaming: true } && Divergence.State is (RewindState.Idle or RewindState.Done);
+        view.Sql() is { IsStreaming: true } && Divergence.State == RewindState.Idle;
 
     /// <summary>
     /// Returns <see cref="Data"/>, updated with whether a divergence check found local history that may be newer than

@@ -61,8 +61,7 @@ public sealed record DivergenceState
     internal DivergenceState WithCheckDue() => this with { State = RewindState.CheckDue };
 
     /// <summary>Schedules a divergence check unless a rewind is already needed or has failed.</summary>
-    internal DivergenceState WithCheckDueUnlessDiverged() =>
-        State is RewindState.Idle or RewindState.Done ? WithCheckDue() : this;
+    internal DivergenceState WithCheckDueUnlessDiverged() => State == RewindState.Idle ? WithCheckDue() : this;
 
     /// <summary>
     /// Records that the data directory is unusable: a rewind failed, was interrupted, or is impossible.
@@ -129,7 +128,7 @@ public sealed record DivergenceState
     internal DivergenceState WithStreamingFailure(Instant at, Lsn replayed, TimeSpan recheckInterval)
     {
         var since = NotStreamingSince ?? at;
-        var isCheckDue = at - since >= recheckInterval && State is RewindState.Idle or RewindState.Done;
+        var isCheckDue = at - since >= recheckInterval && State == RewindState.Idle;
         return this with
         {
             NotStreamingSince = isCheckDue ? at : since,
@@ -171,9 +170,7 @@ public sealed record DivergenceState
         }
 
         var next = this with { LastCheck = check };
-        return !isChecked && State is RewindState.Idle or RewindState.Done && isLeaderPrimary
-            ? next.WithCheckDue()
-            : next;
+        return !isChecked && State == RewindState.Idle && isLeaderPrimary ? next.WithCheckDue() : next;
     }
 
     /// <summary>Records the result of a conclusive divergence check.</summary>
@@ -196,7 +193,7 @@ public sealed record DivergenceState
     internal DivergenceState WithRewindCompleted(bool wasDataChanged) =>
         this with
         {
-            State = RewindState.Done,
+            State = RewindState.Idle,
             LastPrimaryTimeline = wasDataChanged ? default : LastPrimaryTimeline,
             MayHaveUnreplicatedWal = false,
         };
@@ -210,7 +207,7 @@ public readonly record struct CheckedLeader(NodeName Leader, Timeline Reported, 
 /// <summary>The progress of the divergence check and of the rewind that may follow it.</summary>
 public enum RewindState
 {
-    /// <summary>There is no sign of divergence.</summary>
+    /// <summary>There is no sign of divergence, or pg_rewind has removed it.</summary>
     Idle,
 
     /// <summary>A divergence check must run before this server follows a leader.</summary>
@@ -218,9 +215,6 @@ public enum RewindState
 
     /// <summary>The timelines have diverged.</summary>
     Needed,
-
-    /// <summary>pg_rewind has finished. The server can start and follow the leader.</summary>
-    Done,
 
     /// <summary>The rewind is impossible, or it failed although the leader was healthy.</summary>
     Failed,

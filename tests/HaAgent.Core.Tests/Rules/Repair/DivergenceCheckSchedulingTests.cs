@@ -26,13 +26,6 @@ public class DivergenceCheckSchedulingTests
         Assert.Equal(RewindState.CheckDue, Observe(Fresh, local, published).Divergence.State);
 
     [Fact]
-    public void IsDue_AfterRewind() =>
-        Assert.Equal(
-            RewindState.CheckDue,
-            Observe(Fresh.With(new() { Rewind = RewindState.Done }), local: 1, published: 2).Divergence.State
-        );
-
-    [Fact]
     public void IsDue_AfterStandbyFailedToStart()
     {
         var start = new JobSpec.StartReplica(Follow: null, TimeSpan.FromMinutes(1), "starting");
