@@ -33,9 +33,7 @@ internal static class AuthFileReader
         ];
 
     /// <exception cref="ConfigurationException">The file cannot be read.</exception>
-    public static List<string> ReadIdentRules(string path) => ReadRules(path);
-
-    private static List<string> ReadRules(string path)
+    public static List<string> ReadRules(string path)
     {
         string text;
         try

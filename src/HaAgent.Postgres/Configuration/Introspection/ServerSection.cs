@@ -125,7 +125,7 @@ public static class ServerSection
         {
             parameters["ident_file"] = ident;
         }
-        else if (AuthFileReader.ReadIdentRules(ident) is { Count: > 0 } maps)
+        else if (AuthFileReader.ReadRules(ident) is { Count: > 0 } maps)
         {
             postgresql["pg_ident"] = ToJsonArray(maps);
         }

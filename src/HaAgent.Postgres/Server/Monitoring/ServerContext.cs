@@ -53,9 +53,6 @@ internal sealed class ServerContext : ServerStorage, IDisposable
 
     public WalSaveRequirement WalSave { get; }
 
-    public void Configure(PostgresOptions options, JsonObject dynamicConfig) =>
-        ReplaceConfiguration(options, dynamicConfig);
-
     /// <summary>
     /// Ensures that neither the mode of the data directory nor a stale <c>postmaster.pid</c> blocks the next
     /// <c>postgres</c> process. Returns the variables that it needs in addition to the <see cref="CleanEnvironment"/>.

@@ -41,7 +41,7 @@ internal abstract class ServerSettings
 
     public Instant Now => Instant.Now(Clock);
 
-    protected void ReplaceConfiguration(PostgresOptions options, JsonObject dynamicConfig)
+    public void Configure(PostgresOptions options, JsonObject dynamicConfig)
     {
         _configuration = PostgresEffectiveConfiguration.Build(
             Options.WithReloaded(options),

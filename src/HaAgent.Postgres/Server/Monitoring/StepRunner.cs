@@ -13,30 +13,23 @@ internal static class StepRunner
     public static Task<StepResult> RunAsync(ServerStorage context, string step, Func<Task<ErrorMessage?>> body) =>
         RunAsync(context, step, logOnlyFailure: false, body);
 
-    /// <summary>Runs the step and logs its outcome.</summary>
-    /// <param name="logOnlyFailure">True to omit the log message for a successful step.</param>
-    /// <param name="body">Returns an error message, or null on success.</param>
-    public static Task<StepResult> RunAsync(
-        ServerStorage context,
-        string step,
-        bool logOnlyFailure,
-        Func<Task<ErrorMessage?>> body
-    ) => RunAsync(context, step, logOnlyFailure, needsServer: false, body);
-
     /// <summary>Runs a step that sends SQL to the local server, and is expected to fail during a shutdown.</summary>
     public static Task<StepResult> RunSqlAsync(
         ServerStorage context,
         string step,
         bool logOnlyFailure,
         Func<Task<ErrorMessage?>> body
-    ) => RunAsync(context, step, logOnlyFailure, needsServer: true, body);
+    ) => RunAsync(context, step, logOnlyFailure, body, needsServer: true);
 
-    private static async Task<StepResult> RunAsync(
+    /// <summary>Runs the step and logs its outcome.</summary>
+    /// <param name="logOnlyFailure">True to omit the log message for a successful step.</param>
+    /// <param name="body">Returns an error message, or null on success.</param>
+    public static async Task<StepResult> RunAsync(
         ServerStorage context,
         string step,
         bool logOnlyFailure,
-        bool needsServer,
-        Func<Task<ErrorMessage?>> body
+        Func<Task<ErrorMessage?>> body,
+        bool needsServer = false
     )
     {
         var startedAt = context.Now;
