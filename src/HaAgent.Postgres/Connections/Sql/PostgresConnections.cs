@@ -68,16 +68,10 @@ internal sealed class PostgresConnections(
     /// The PID file, or null if there is none. Its port and socket directory are preferred, because the configuration
     /// may have changed since the server started.
     /// </param>
-    /// <param name="statementTimeoutMs">The statement timeout, or 0 for none.</param>
     /// <param name="database">The database, or null for the configured one.</param>
-    public LoginSource CreateLocalSource(
-        PostmasterPidFile? pidFile,
-        string applicationName,
-        int statementTimeoutMs,
-        string? database = null
-    )
+    public LoginSource CreateLocalSource(PostmasterPidFile? pidFile, string applicationName, string? database = null)
     {
-        var builder = CreateLocalBuilder(pidFile, applicationName, statementTimeoutMs, database);
+        var builder = CreateLocalBuilder(pidFile, applicationName, statementTimeoutMs: 0, database);
         builder.ClientEncoding = database is null ? Unconverted : Converted;
         return Build(builder, configuration().Local.Superuser);
     }
@@ -136,20 +130,19 @@ internal sealed class PostgresConnections(
     public SessionSource GetLocalSessionSource(
         PostmasterPidFile? pidFile,
         string applicationName,
-        int statementTimeoutMs,
         string? database = null
     ) =>
-        new(() => CreateLocalSource(pidFile, applicationName, statementTimeoutMs, database))
+        new(() => CreateLocalSource(pidFile, applicationName, database))
         {
             GetFallback = e =>
                 e.SqlState == PostgresErrorCodes.TooManyConnections
-                    ? GetWalSenderSource(pidFile, applicationName, statementTimeoutMs, database)
+                    ? GetWalSenderSource(pidFile, applicationName, statementTimeoutMs: 0, database)
                     : null,
         };
 
     /// <summary>
     /// Returns the source for a superuser session on the local server over a replication connection. The parameters are
-    /// those of <see cref="CreateLocalSource"/>.
+    /// those of <see cref="CreateLocalSource"/>, and a statement timeout, which is 0 for none.
     /// </summary>
     public SessionSource GetWalSenderSource(
         PostmasterPidFile? pidFile,

@@ -81,11 +81,7 @@ internal sealed class LockFileOwnerProbe(ServerStorage context)
     {
         // Use the configured address, because a file that was copied from another member has that member's address.
         var address = file with { Port = 0, SocketDirectory = "", Status = PostmasterStatus.Starting };
-        var source = context.Connections.GetLocalSessionSource(
-            address,
-            PostgresConnections.ApplicationName,
-            statementTimeoutMs: 0
-        );
+        var source = context.Connections.GetLocalSessionSource(address, PostgresConnections.ApplicationName);
         var session = await context.ConnectAsync(source, ProbeTimeout, CancellationToken.None);
         var isOwner = false;
         try

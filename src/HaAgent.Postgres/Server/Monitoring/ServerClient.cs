@@ -69,7 +69,7 @@ internal abstract class ServerClient : ServerSettings
     {
         // Without the file, the configured address is used.
         var pidFile = OptionalRead.Run(() => PostmasterPidFile.TryRead(DataDirectory));
-        var source = Connections.GetLocalSessionSource(pidFile, applicationName, statementTimeoutMs: 0, database);
+        var source = Connections.GetLocalSessionSource(pidFile, applicationName, database);
         return ConnectAsync(source, timeout, cancellationToken);
     }
 

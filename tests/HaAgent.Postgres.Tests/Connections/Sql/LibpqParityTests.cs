@@ -77,7 +77,7 @@ public sealed class LibpqParityTests
         await a.QueryAsync("CREATE DATABASE legacy ENCODING LATIN1 LOCALE 'C' TEMPLATE template0");
         await a.QueryAsync($"CREATE DATABASE own ENCODING {encoding} LOCALE 'C' TEMPLATE template0");
         var connections = new PostgresConnections(() => a.Server.Configuration);
-        await using var legacy = await OpenAsync(connections.GetLocalSessionSource(null, "test", 0, "legacy"));
+        await using var legacy = await OpenAsync(connections.GetLocalSessionSource(null, "test", "legacy"));
         await legacy.ExecuteAsync("CREATE ROLE päivé CONNECTION LIMIT 7");
         List<SessionSource> sources =
         [
@@ -87,7 +87,7 @@ public sealed class LibpqParityTests
         ];
         if (encoding != "EUC_JP")
         {
-            sources.Add(connections.GetLocalSessionSource(null, "test", 0, "own"));
+            sources.Add(connections.GetLocalSessionSource(null, "test", "own"));
         }
 
         foreach (var source in sources)

@@ -10,7 +10,7 @@ public class NpgsqlStreamTests
     public async Task CarriesSimpleQueryBetweenQueriesOfNpgsql()
     {
         await using var a = await TestServer.StartPrimaryAsync();
-        var source = new PostgresConnections(() => a.Server.Configuration).GetLocalSessionSource(null, "test", 0);
+        var source = new PostgresConnections(() => a.Server.Configuration).GetLocalSessionSource(null, "test");
         await using var session = await SqlSession.OpenAsync(
             source,
             TestServer.Clock,

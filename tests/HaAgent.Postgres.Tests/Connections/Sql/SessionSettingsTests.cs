@@ -170,8 +170,7 @@ public class SessionSettingsTests
     {
         var source = new PostgresConnections(() => server.Server.Configuration).GetLocalSessionSource(
             PostmasterPidFile.TryRead(server.Options.DataDirectory),
-            "test",
-            statementTimeoutMs: 0
+            "test"
         );
         await using var session = await SqlSession.OpenAsync(
             source,
