@@ -420,6 +420,9 @@ internal static class NodeViewExtensions
         sync.Leader == name
         || sync.Voters.Any(voter => string.Equals(voter, name.Value, StringComparison.OrdinalIgnoreCase));
 
+    public static bool IsConfirmingSwitchover(this NodeView view) =>
+        view.State.Procedure is Switchover { Step: SwitchoverStep.Confirming };
+
     /// <summary>Returns the message for a reason, without the prefix of a paused cluster.</summary>
     public static string Describe(this NodeView view, Reason reason) =>
         ReasonText.Render(view.Self, reason, view.At, isPaused: false);

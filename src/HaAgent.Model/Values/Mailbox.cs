@@ -9,8 +9,6 @@ public sealed class Mailbox<T>(int capacity)
     private readonly Queue<T> _items = new();
     private volatile bool _isClosed;
 
-    public int Count => _items.Count;
-
     public bool IsClosed => _isClosed;
 
     /// <summary>Adds an item without waiting. Returns false if the mailbox is full or closed.</summary>

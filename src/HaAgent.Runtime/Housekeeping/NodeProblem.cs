@@ -278,7 +278,7 @@ internal static class NodeProblem
     /// <param name="member">The member that the operator's command would name; null if there is none.</param>
     private static Finding Report(NodeView view, FindingKind kind, Reason reason, NodeName? member)
     {
-        var cause = ReasonText.Render(view.Self, reason, view.At, isPaused: false);
+        var cause = view.Describe(reason);
         return Waits.FindEnd(reason.Id) is WaitEnd.Operator wait && member is { } named
             ? AskOperator(view, kind, cause, wait, named)
             : kind.Create(

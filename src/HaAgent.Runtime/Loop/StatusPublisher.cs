@@ -123,9 +123,7 @@ internal sealed class StatusPublisher(
         faults.Evaluate("a status description", describe, fallback: null);
 
     private static string? DescribeIneligibility(NodeView view) =>
-        Disqualification.Find(view) is { } reason
-            ? ReasonText.Render(view.Self, reason, view.At, isPaused: false)
-            : null;
+        Disqualification.Find(view) is { } reason ? view.Describe(reason) : null;
 
     /// <summary>
     /// Returns the last known replication state of the running postmaster. A restart or a promotion invalidates that

@@ -79,8 +79,7 @@ internal static class HandoverRules
     /// the archiver.
     /// </summary>
     public static bool IsWaitingForArchiver(NodeView view) =>
-        view.Job is { Spec: JobSpec.Stop { IsCheckpointComplete: true } }
-        && view.State.Procedure is Switchover { Step: SwitchoverStep.Confirming };
+        view.Job is { Spec: JobSpec.Stop { IsCheckpointComplete: true } } && view.IsConfirmingSwitchover();
 
     private static Decision? WaitForServerExit(NodeView view)
     {

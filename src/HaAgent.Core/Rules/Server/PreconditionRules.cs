@@ -102,7 +102,7 @@ internal static class PreconditionRules
     private static Decision? ReleaseWithoutWatchdog(NodeView view)
     {
         // A standby cluster accepts no writes and needs no watchdog. Rule F70 handles a running primary.
-        if (view.Settings.Standby is not null || view.MayBeWritable() || IsHandingOver(view))
+        if (view.Settings.Standby is not null || view.MayBeWritable() || view.IsConfirmingSwitchover())
         {
             return null;
         }
@@ -118,7 +118,7 @@ internal static class PreconditionRules
 
     private static Decision? WaitForGuard(NodeView view)
     {
-        if (view.Settings.Standby is not null || !view.IsGuardStarting() || IsHandingOver(view))
+        if (view.Settings.Standby is not null || !view.IsGuardStarting() || view.IsConfirmingSwitchover())
         {
             return null;
         }
@@ -150,7 +150,7 @@ internal static class PreconditionRules
     {
         // Do not interrupt a handover. It already knows the final LSN, so it can finish while the disk is briefly
         // unavailable.
-        if (view.IsRunning() || IsHandingOver(view))
+        if (view.IsRunning() || view.IsConfirmingSwitchover())
         {
             return null;
         }
@@ -192,7 +192,7 @@ internal static class PreconditionRules
     {
         switch (view.Postgres.Directory)
         {
-            case DataDirectory.Unreadable unreadable when !view.IsRunning() && !IsHandingOver(view):
+            case DataDirectory.Unreadable unreadable when !view.IsRunning() && !view.IsConfirmingSwitchover():
                 return new Wait(new Reason(ReasonId.DirectoryUnreadable, new Facts { Text = unreadable.Detail }));
 
             case DataDirectory.Foreign foreign:
@@ -355,9 +355,6 @@ internal static class PreconditionRules
 
     private static bool IsSystemIdMissingInDcs(NodeView view) =>
         view.Cluster is { HasValidInitialize: false } && view.Directory() is { IsUnfinished: false };
-
-    private static bool IsHandingOver(NodeView view) =>
-        view.State.Procedure is Switchover { Step: SwitchoverStep.Confirming };
 
     /// <summary>
     /// Returns why a primary cannot be started from the data directory, or null if no problem is known.

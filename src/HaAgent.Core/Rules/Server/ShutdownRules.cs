@@ -31,7 +31,9 @@ internal static class ShutdownRules
     private static Decision? ExitIfPaused(NodeView view)
     {
         // A switchover in progress must finish first. Otherwise this node would keep the lock with a stopped server.
-        return view.IsPaused() && !IsHandingOver(view) ? new Exit(0, StopFirst: false, ReasonId.ShutdownInPause) : null;
+        return view.IsPaused() && !view.IsConfirmingSwitchover()
+            ? new Exit(0, StopFirst: false, ReasonId.ShutdownInPause)
+            : null;
     }
 
     private static Decision? StopPrimary(NodeView view)
@@ -56,7 +58,7 @@ internal static class ShutdownRules
     private static Decision? ReleaseUnusedLock(NodeView view)
     {
         var isUnpromotedReplica = view.IsReplica() && !view.MayBeWritable() && !view.State.Server.IsPromotionIssued;
-        var isStoppedWithoutHandover = !view.IsRunning() && !IsHandingOver(view);
+        var isStoppedWithoutHandover = !view.IsRunning() && !view.IsConfirmingSwitchover();
         if (!view.HoldsLock() || !(isUnpromotedReplica || isStoppedWithoutHandover))
         {
             return null;
@@ -91,7 +93,4 @@ internal static class ShutdownRules
         view.IsRunning()
             ? new Wait(ReasonId.WaitingForServerExit)
             : new Exit(0, StopFirst: false, ReasonId.ShutdownComplete);
-
-    private static bool IsHandingOver(NodeView view) =>
-        view.State.Procedure is Switchover { Step: SwitchoverStep.Confirming };
 }

@@ -214,9 +214,8 @@ internal static class WriteFaultRules
         var isWanted =
             view.State.WriteHealth.SteppingDownSince is not null
             || view.State.Procedure is Switchover { Step: SwitchoverStep.StopFailed, IsFailover: true };
-        var isConfirming = view.State.Procedure is Switchover { Step: SwitchoverStep.Confirming };
         return isWanted
-            && !isConfirming
+            && !view.IsConfirmingSwitchover()
             && view.HoldsLock()
             && view.IsStoppedAndIdle()
             && !view.State.IsShutdownRequested;
