@@ -455,14 +455,10 @@ internal static class NodeProblem
         if (view.Job is null && view.State.Procedure is null && view.Directory() is { IsUnfinished: true })
         {
             // A reinitialization needs a leader, and an interrupted bootstrap may have left none.
-            const string Cause = "the creation of the data directory was interrupted (docs/operate/operations.md)";
-            return view.HasOtherLeader()
-                ? AdviseReinit(Cause)
-                : DataUnusable.Critical(
-                    Cause,
-                    "If this member's data is not needed, empty the directory.",
-                    command: null
-                );
+            return AdviseReinit("the creation of the data directory was interrupted (docs/operate/operations.md)") with
+            {
+                Advice = "If this member's data is not needed, discard it. Without a leader, empty the directory.",
+            };
         }
 
         if (view.Postgres.IsWalSaveBlocked && !view.IsRunning())
