@@ -140,11 +140,11 @@ public sealed partial record NodeState
             && (Suspicion is not null || Leadership.PendingDcsRequest != DcsRequest.None);
         if (view.HasOtherLeader() && !mayBeTakingOver)
         {
-            return this with { Leadership = Leadership with { Origin = LockOrigin.Inherited, TookOverAt = null } };
+            return this with { Leadership = Leadership.WithOrigin(LockOrigin.Inherited).WithTakeoverTime(null) };
         }
 
         var hasTakenOver = view.HasLeaderKey() && Leadership.Origin == LockOrigin.EarlyTakeover;
-        var leadership = hasTakenOver ? Leadership with { TookOverAt = view.At } : Leadership;
+        var leadership = hasTakenOver ? Leadership.WithTakeoverTime(view.At) : Leadership;
         var hasLeaderRole = view.Sql() is { } sql && (!sql.InRecovery || view.Settings.Standby is not null);
         return this with
         {

@@ -67,9 +67,12 @@ internal static class CallbackPlanner
 
         // As with Patroni, a former primary becomes a replica even if its server does not come up as one.
         var isDemoted = reported?.Role is PostgresRole.Primary or PostgresRole.Demoted && !view.HasValidAuthority();
-        return isDemoted && !view.IsPaused() && NodeProblem.HasServerProblem(view)
-            ? PlanForRole(reported, PostgresRole.Replica, isStopped ? 0 : pid)
-            : (reported, null);
+        if (!isDemoted || view.IsPaused() || !NodeProblem.HasServerProblem(view))
+        {
+            return (reported, null);
+        }
+
+        return PlanForRole(reported, PostgresRole.Replica, isStopped ? 0 : pid);
     }
 
     /// <summary>

@@ -55,7 +55,7 @@ public sealed record LeadershipState
     public LockOrigin Origin { get; internal init; }
 
     /// <summary>When this node became the leader by an early takeover; null if it leads by other means.</summary>
-    public Instant? TookOverAt { get; internal init; }
+    public Instant? TookOverAt { get; private init; }
 
     /// <summary>
     /// After a DCS rollback, the time until which this node may reclaim the lock that it held; otherwise null.
@@ -72,6 +72,8 @@ public sealed record LeadershipState
     private bool SkipsEarlyRenewal { get; init; }
 
     internal LeadershipState WithOrigin(LockOrigin origin) => this with { Origin = origin };
+
+    internal LeadershipState WithTakeoverTime(Instant? at) => this with { TookOverAt = at };
 
     /// <summary>
     /// Handles a DCS rollback that is detected while the server may be writable. This node may reclaim the lock until
