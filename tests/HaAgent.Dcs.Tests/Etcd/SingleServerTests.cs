@@ -4,7 +4,6 @@ using HaAgent.Model.Cluster.Records;
 using HaAgent.Testing;
 using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Etcd;
-using HaAgent.Testing.Processes;
 
 namespace HaAgent.Dcs.Tests.Etcd;
 

@@ -3,7 +3,6 @@ using HaAgent.Core.Rules.Repair;
 using HaAgent.Core.Rules.Requests;
 using HaAgent.Core.State.Repair;
 using HaAgent.Core.State.Server;
-using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;

@@ -6,7 +6,6 @@ using HaAgent.Core.State.Promotion;
 using HaAgent.Core.State.Repair;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Cluster;
-using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Shared.Nodes;
 using static HaAgent.Core.Tests.Rules.Examples.RuleExample;

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
-using System.Text;
 using System.Text.Json;
 using HaAgent.Configuration.Options;
 using HaAgent.Core.State.Election;
