@@ -83,7 +83,7 @@ internal static class NameResolver
         var message = $"The DCS has no cluster {name}. Check the name and the namespace setting.";
         var mayBeReplaced = name == context.Settings.Scope && context.GetDcs(name).Name == "etcd";
         return mayBeReplaced
-            ? $"{message}\nIf a single, empty server has replaced etcd, list only that server in etcd3.hosts, and restart the agents. If the other hosts are lost, run: haagentctl recover --lost ADDRESS"
+            ? $"{message} If a single, empty server has replaced etcd, list only that server in etcd3.hosts, and restart the agents. If the other hosts are lost, run: haagentctl recover --lost ADDRESS"
             : message;
     }
 
