@@ -104,9 +104,13 @@ internal static class StalledStandbys
     private static bool IsSynchronous(NodeView view, string name) =>
         view.State.Replication.ParsedNames.Names.Contains(name, StringComparer.OrdinalIgnoreCase);
 
-    private static bool IsBlocking(NodeView view, string name) =>
-        view.State.Replication.BeingExchanged.Contains(name)
-        || (HasStalledBriefly(view, name) && !IsFastExchangeSpent(view));
+    private static bool IsBlocking(NodeView view, string name)
+    {
+        // A substitute that /sync does not list yet belongs to the exchange in progress, which must not wait for it.
+        var needsNewExchange = view.Cluster?.Sync.Lists(new(name)) != false;
+        var mayBeReplaced = !needsNewExchange || !IsFastExchangeSpent(view);
+        return view.State.Replication.BeingExchanged.Contains(name) || (HasStalledBriefly(view, name) && mayBeReplaced);
+    }
 
     private static bool HasStalledBriefly(NodeView view, string name) =>
         view.Settings.Sync.Mode == SyncMode.On && FindStall(view, name) is { HasTimedOut: true };

@@ -114,6 +114,19 @@ public class StalledStandbysTests
     }
 
     [Fact]
+    public void ReturnsToRecoveredStandby_WhenSubstituteStallsBeforeItIsListed()
+    {
+        var node = CreatePrimary();
+        Stall(node, seconds: 1, ("b", 5), ("c", 0));
+        Assert.Equal("names 'c'", node.WriteSyncKey().Probe("b", ("b", 5), ("c", 0)));
+
+        node.Probe("c", ("b", 0), ("c", 3));
+        node.Probe("c", ("b", 0), ("c", 3));
+
+        Assert.Equal("names 'b'", node.Advance(TimeSpan.FromSeconds(1)).Probe("c", ("b", 0), ("c", 3)));
+    }
+
+    [Fact]
     public void DoesNotWait_AfterClosedConnectionOrNoSyncTag()
     {
         Assert.Equal(Removed, CreatePrimaryAfterExchange().Probe("b", ("c", 0)));
