@@ -5,6 +5,7 @@ using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Rules.Handover;
 using HaAgent.Core.Rules.Repair;
+using HaAgent.Core.State.Lease;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using static HaAgent.Core.Decisions.Decision;
@@ -18,7 +19,8 @@ internal static class StartingServerRules
 {
     public static readonly ImmutableArray<Rule> All =
     [
-        new("S01", "Take no action during a pause.", WaitIfPaused),
+        new("S01", "Acquire the free lock again for a primary that was restarted during a pause.", ReacquireLock),
+        new("S02", "Take no action during a pause.", WaitIfPaused),
         new(
             "S05",
             "Release the leader lock if PostgreSQL is still starting up as a standby.",
@@ -31,6 +33,18 @@ internal static class StartingServerRules
         new("S60", "Wait for the replica to start.", WaitForReplicaStartup),
         new("S90", "Wait for PostgreSQL to respond.", WaitForResponse),
     ];
+
+    private static Decision? ReacquireLock(NodeView view)
+    {
+        // Rule U20 has released the lock. Without it, the end of the pause would start an election, and the server
+        // would be fenced just when it begins to accept writes.
+        var wasLastLeader = view.IsLeaderless() && view.State.Dcs.Loss?.Leader == view.Self;
+        var mayRunWithoutLock = view.Authority is WriteAuthority.Pause or WriteAuthority.Provisional;
+        var isStartingAsPrimary = view.IsStartingUp() && view.MayBeWritable() && mayRunWithoutLock;
+        return wasLastLeader && isStartingAsPrimary && view.IsRenewalDue()
+            ? new AcquireLock(ReasonId.AcquiringAsPrimary)
+            : null;
+    }
 
     private static Decision? WaitIfPaused(NodeView view)
     {

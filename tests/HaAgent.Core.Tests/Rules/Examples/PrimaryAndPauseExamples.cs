@@ -184,6 +184,17 @@ internal static class PrimaryAndPauseExamples
                 .WithoutLeader()
                 .WithState(s => s.With(new() { RenewAt = default }))
         ),
+        Expect<Decision.AcquireLock>(
+            ReasonId.AcquiringAsPrimary,
+            "During a pause, the last leader's server was started by hand, and is still in crash recovery",
+            Given
+                .Primary()
+                .Paused()
+                .StartingUp()
+                .WithAuthority(new WriteAuthority.None())
+                .WithLeaderLost(LockEndCause.Released)
+                .WithState(s => s.With(new() { RenewAt = default, LocalRole = LocalRole.Unknown }))
+        ),
         Expect<Decision.Wait>(
             ReasonId.PausePrimaryWithoutLock,
             "During a pause, a primary has just failed to acquire the free lock",

@@ -55,6 +55,14 @@ internal static class RandomViews
         SynchronousElection,
         CrashedLeader,
         StartingPrimary,
+        (_, _) =>
+            Given
+                .Primary()
+                .Paused()
+                .StartingUp()
+                .WithAuthority(new WriteAuthority.None())
+                .WithLeaderLost(LockEndCause.Released)
+                .WithState(s => s.With(new() { RenewAt = default, LocalRole = LocalRole.Unknown })),
         (_, random) => FormerPrimary(random),
         AboutToPromote,
         (_, random) => HandingOver(random),
