@@ -19,7 +19,7 @@ internal static class Waits
     public static readonly WaitEnd.Operator MissingCommits = new(
         "No remaining member is known to have enough WAL",
         "A promotion could lose more acknowledged commits than the settings allow, and a member that is down may still have them",
-        "Start a member that has the missing WAL, or accept the loss and fail over to the member with the most WAL.",
+        "Start a member that has the missing WAL, or accept the loss and fail over to the member with the most WAL. If it has the tag nofailover, remove that first.",
         commands => commands.Failover()
     );
 
