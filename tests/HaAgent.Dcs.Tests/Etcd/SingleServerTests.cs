@@ -50,6 +50,18 @@ public sealed class SingleServerTests : IAsyncLifetime
         Assert.Equal(LeaseOutcome.Unknown, (await agent.AcquireAsync()).Outcome);
     }
 
+    [Fact]
+    public async Task UsesRestoredServer_WhenTheLastReadWasDuringTheBootstrap()
+    {
+        await _etcd.WriteAsync("/service/batman/initialize", "");
+        await using var agent = await EtcdTestAgent.StartReadyAsync("a", _etcd.Hosts);
+        await _etcd.KillAllAsync();
+
+        await _etcd.Members[0].RestartAloneAsync(Snapshot);
+
+        await WaitForVotersAsync(agent, 1);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -84,8 +84,15 @@ internal sealed class EndpointVerifier(EtcdConnection connection, DcsMark record
     }
 
     /// <summary>Returns whether a read of all keys has the same <c>/initialize</c> as the last accepted one.</summary>
-    public bool HasKnownCluster(RangeResponse read) =>
-        _initializeKey is { } known && read.Kvs.Any(key => key.Key == known.Key && key.Value == known.Value);
+    /// <remarks>
+    /// If that read preceded the end of the bootstrap, any value counts. The rules compare it with the local data.
+    /// </remarks>
+    public bool HasKnownCluster(RangeResponse read)
+    {
+        var found = read.Kvs.FirstOrDefault(key => key.Key.ToStringUtf8() == InitializePath)?.Value;
+        var known = _initializeKey?.Value;
+        return found?.Length > 0 && (known is null || known.IsEmpty || known == found);
+    }
 
     /// <summary>
     /// Starts the comparisons that are due. They must precede a switch, when the former endpoint no longer responds.
