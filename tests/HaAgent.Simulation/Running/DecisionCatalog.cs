@@ -148,7 +148,7 @@ internal static class DecisionCatalog
         .. Kinds<JobSpec.SendWal>(SendingMissingWal),
         .. Kinds<JobSpec.Stop>(CrashHandoverStoppingRecovery),
         .. Kinds<Decision.ReleaseLock>(CrashHandoverConfirmed),
-        .. Kinds<Decision.CancelJob>(ClusterAlreadyExists, ReinitCancelsJob, ShutdownCancelsJob),
+        .. Kinds<Decision.CancelJob>(ClusterAlreadyExists, ReinitCancelsJob, ShutdownCancelsJob, DcsUnavailable),
         .. Kinds<Decision.ClearFailoverRequest>(
             RequestAlreadyAttempted,
             RequestNamesOtherLeader,
