@@ -148,7 +148,7 @@ internal static class DecisionCatalog
         .. Kinds<JobSpec.SendWal>(SendingMissingWal),
         .. Kinds<JobSpec.Stop>(CrashHandoverStoppingRecovery),
         .. Kinds<Decision.ReleaseLock>(CrashHandoverConfirmed),
-        .. Kinds<Decision.CancelJob>(ClusterAlreadyExists, ReinitCancelsJob, ShutdownCancelsJob, DcsUnavailable),
+        .. Kinds<Decision.CancelJob>(ClusterAlreadyExists, ReinitCancelsJob, ShutdownCancelsJob),
         .. Kinds<Decision.ClearFailoverRequest>(
             RequestAlreadyAttempted,
             RequestNamesOtherLeader,
@@ -282,6 +282,8 @@ internal static class DecisionCatalog
         .. Kinds<Decision.Wait>(WriteGatePollingMembers, NewerTimelineKnown, PeerIsPrimary, ReclaimingLock),
         .. Kinds<Decision.CancelJob>(PromotionCheckCancelsJob),
         .. Kinds<Decision.ReleaseLock>(PromotionKeepsFailing),
+        // In failsafe mode, a restart is canceled if the DCS fails just before the stop. Histories rarely reach that.
+        .. Kinds<Decision.CancelJob>(DcsUnavailable),
     ];
 
     public static readonly ImmutableHashSet<DecisionKind> All = [.. Common, .. ScenarioOnly, .. NotRequired];
