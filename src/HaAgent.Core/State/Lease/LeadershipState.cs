@@ -157,6 +157,11 @@ public sealed record LeadershipState
     {
         var withoutRequest = this with { PendingDcsRequest = DcsRequest.None };
         var retryAt = completed.At + RetryDelay;
+
+        // These two kinds of authority do not rest on the expired lease, and keep their deadlines. Failsafe promises
+        // have kept all other members from becoming leader. Provisional authority allows one attempt to acquire the
+        // lock after a pause or an agent restart.
+        var mayAcquireAgain = Authority is WriteAuthority.FailsafePromises or WriteAuthority.Provisional;
         switch (completed.Result.Outcome)
         {
             case LeaseOutcome.Held:
@@ -168,14 +173,7 @@ public sealed record LeadershipState
             case LeaseOutcome.NotHeld when completed.At < ReclaimUntil:
                 return withoutRequest with { RenewAt = retryAt, IsRenewalUnconfirmed = false };
 
-            case LeaseOutcome.NotHeld when completed.Result.IsFree && Authority is WriteAuthority.FailsafePromises:
-                // The leader key expired during a DCS outage. The failsafe promises kept all other members from
-                // becoming leader, so this node may acquire the lock again.
-                return withoutRequest with { RenewAt = retryAt, IsRenewalUnconfirmed = false };
-
-            case LeaseOutcome.NotHeld when completed.Result.IsFree && Authority is WriteAuthority.Provisional:
-                // The renewal concerned a lease that had expired during a pause or while the agent was down. The one
-                // attempt to acquire the lock is still to come, and its deadline is unchanged.
+            case LeaseOutcome.NotHeld when completed.Result.IsFree && mayAcquireAgain:
                 return withoutRequest with { RenewAt = retryAt, IsRenewalUnconfirmed = false };
 
             case LeaseOutcome.NotHeld:
