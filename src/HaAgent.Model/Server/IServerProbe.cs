@@ -26,7 +26,7 @@ public interface IServerProbe
     /// </summary>
     void RequestQuery();
 
-    /// <summary>Polls the directory and the server after the call began, and returns the former's state.</summary>
+    /// <summary>Reads the data directory and the server again, and returns the state of the directory.</summary>
     Task<DataDirectory> ReadDirectoryAsync();
 
     /// <summary>Returns a reading taken after this call began. Concurrent callers share one probe.</summary>

@@ -309,7 +309,10 @@ public abstract record SqlReading
         /// </summary>
         public bool HasLocalCommitOverride { get; init; }
 
-        /// <summary>Whether <c>full_page_writes</c> is on, and data checksums or <c>wal_log_hints</c>.</summary>
+        /// <summary>
+        /// Whether the settings allow pg_rewind: <c>full_page_writes</c> is on, and so is <c>data_checksums</c> or
+        /// <c>wal_log_hints</c>.
+        /// </summary>
         public bool MeetsRewindRequirements { get; init; }
 
         /// <summary>The physical slots in <c>synchronized_standby_slots</c>, for which failover slots wait.</summary>

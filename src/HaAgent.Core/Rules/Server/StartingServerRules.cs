@@ -36,8 +36,8 @@ internal static class StartingServerRules
 
     private static Decision? ReacquireLock(NodeView view)
     {
-        // Rule U20 has released the lock. Without it, the end of the pause would start an election, and the server
-        // would be fenced just when it begins to accept writes.
+        // The lock was released when the server stopped (rule U20). If it stayed free, the end of the pause would start
+        // an election, and the server would be fenced just when it begins to accept writes.
         var wasLastLeader = view.IsLeaderless() && view.State.Dcs.Loss?.Leader == view.Self;
         var mayRunWithoutLock = view.Authority is WriteAuthority.Pause or WriteAuthority.Provisional;
         var isStartingAsPrimary = view.IsStartingUp() && view.MayBeWritable() && mayRunWithoutLock;
