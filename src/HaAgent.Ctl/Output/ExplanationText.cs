@@ -37,11 +37,6 @@ internal sealed class ExplanationText(bool useColor)
             AppendLine("", exchange);
         }
 
-        foreach (var site in explanation.Sites)
-        {
-            AppendLine("", $"If site {site.Name} is lost, {site.Outcome}.", site.IsTolerated ? null : AnsiColor.Yellow);
-        }
-
         foreach (var member in explanation.Members)
         {
             AppendMember(member);

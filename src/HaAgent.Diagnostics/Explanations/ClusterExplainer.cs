@@ -23,7 +23,6 @@ public static class ClusterExplainer
             StandbyExchange = DescribeStandbyExchange(survey),
             Health = ClusterFindings.Assess(survey),
             Operations = [.. survey.Cluster.Operations.Describe()],
-            Sites = SiteForecast.Predict(survey),
             Leader = leader.IsNone ? null : leader.Value,
             Successors = [.. successors.Select(successor => successor.Name.Value)],
             BytesAtRisk = GetBytesAtRisk(survey, successors),

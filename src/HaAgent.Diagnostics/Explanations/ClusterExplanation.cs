@@ -26,9 +26,6 @@ public sealed record ClusterExplanation
     /// <summary>Clauses on the running operation and on the drained members.</summary>
     public ImmutableArray<string> Operations { get; init; } = [];
 
-    /// <summary>What the loss of each site would cause; empty if no member has a site.</summary>
-    public ImmutableArray<SiteForecast> Sites { get; init; } = [];
-
     /// <summary>The member that holds the leader lock; null if there is none or the DCS is unavailable.</summary>
     public string? Leader { get; init; }
 

@@ -39,7 +39,6 @@ public static class ClusterFindings
             .. CheckLeader(survey),
             .. CheckFailover(survey, failover),
             .. EarlyTakeoverForecast.Find(survey, failover),
-            .. SiteForecast.Find(survey),
             .. CheckPendingRestart(survey),
             .. CheckVersions(survey),
             .. CheckOperation(survey),

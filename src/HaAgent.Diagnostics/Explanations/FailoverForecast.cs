@@ -29,7 +29,7 @@ internal sealed record FailoverForecast(ImmutableArray<CandidateForecast> Candid
         // If the leader has failed already, the snapshot proves that the DCS has kept its quorum.
         var leader = survey.Cluster.LeaderName;
         var hasFailed = leader.IsNone || survey.GetReport(leader).Error is not null;
-        var quorum = hasFailed ? QuorumOutcome.Kept : QuorumForecast.Without(survey, [leader]);
+        var quorum = hasFailed ? QuorumOutcome.Kept : QuorumForecast.Without(survey, leader);
         var candidates = PredictElection(survey);
         return new(quorum == QuorumOutcome.Lost ? [.. candidates.Select(WithoutQuorum)] : candidates, quorum);
     }

@@ -14,8 +14,8 @@ internal enum QuorumOutcome
 /// <summary>Predicts the quorum of the DCS from the servers that the members report.</summary>
 internal static class QuorumForecast
 {
-    /// <summary>Predicts the quorum after the loss of the hosts of some members.</summary>
-    public static QuorumOutcome Without(ClusterSurvey survey, IReadOnlyList<NodeName> lost)
+    /// <summary>Predicts the quorum after the loss of the host of a member.</summary>
+    public static QuorumOutcome Without(ClusterSurvey survey, NodeName lost)
     {
         var lists = survey
             .Reports.SelectMany(report => report.Findings ?? [])
@@ -60,18 +60,18 @@ internal static class QuorumForecast
                 select new NodeName(finding.Member ?? "")
             );
 
-    private static QuorumOutcome Count(List<DcsVoter> voters, IReadOnlyList<NodeName> lost)
+    private static QuorumOutcome Count(List<DcsVoter> voters, NodeName lost)
     {
         var majority = (voters.Count / 2) + 1;
-        var remaining = voters.FindAll(voter => !lost.Any(name => SharesHost(voter, name)));
+        var remaining = voters.FindAll(voter => !SharesHost(voter, lost));
         if (remaining.Count(voter => voter.IsHealthy != false) < majority)
         {
             return QuorumOutcome.Lost;
         }
 
-        // Each lost host may run one of the servers whose host is unknown.
+        // The lost host may run one of the servers whose host is unknown.
         var healthy = remaining.FindAll(voter => voter.IsHealthy == true);
-        var atRisk = Math.Min(lost.Count, healthy.Count(voter => voter.Members is null));
+        var atRisk = healthy.Exists(voter => voter.Members is null) ? 1 : 0;
         return healthy.Count - atRisk >= majority ? QuorumOutcome.Kept : QuorumOutcome.Unknown;
     }
 

@@ -36,7 +36,6 @@ public static class FindingCatalog
     public static readonly FindingKind Paused = Add("paused", Failover, Decisive | InTable);
     public static readonly FindingKind LeaderChangePending = Add("leader_change_pending", Failover, InTable);
     public static readonly FindingKind SingleMember = Add("single_member", Failover, Setup | Decisive);
-    public static readonly FindingKind SiteLoss = Add("site_loss", Failover, Setup);
     public static readonly FindingKind OperationFailed = Add("operation_failed", Failover);
     public static readonly FindingKind PendingRestart = Add("pending_restart", Failover, InTable);
     public static readonly FindingKind RecentFence = Add("recent_fence", Writes);

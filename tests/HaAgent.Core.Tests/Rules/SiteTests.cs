@@ -84,44 +84,4 @@ public class SiteTests
             )
         );
     }
-
-    [Fact]
-    public void PredictsBlockedCommits_WhenStrictClusterHasTwoSites()
-    {
-        var given = Given
-            .WithSites(Given.Primary().WithSyncStandbys(0, "b"))
-            .WithSettings(settings =>
-                settings with
-                {
-                    Sync = settings.Sync with { IsStrict = true, CrossSite = CrossSiteMode.RemoteOnly },
-                }
-            );
-
-        var sites = ClusterExplainer.Explain(SurveyBuilder.Healthy(given)).Sites;
-
-        Assert.Equal([false, false], sites.Select(site => site.IsTolerated));
-    }
-
-    [Theory]
-    [InlineData("b", "provided that the DCS keeps its quorum")]
-    [InlineData("c", "no member is promoted")]
-    public void MentionsUnknownQuorum_OnlyIfWritesDependOnIt(string standby, string expected)
-    {
-        var survey = SurveyBuilder.Healthy(Given.WithSites(Given.Primary().WithSyncStandbys(0, standby)));
-
-        Assert.EndsWith(expected, ClusterExplainer.Explain(survey).Sites[0].Outcome, StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData("b", "b takes over, no acknowledged commit is lost")]
-    [InlineData("c", "acknowledged commits can be lost, and no member is promoted")]
-    public void PredictsLossOfLeadersSite(string standby, string expected)
-    {
-        var given = Given.WithSites(Given.Primary().WithSyncStandbys(0, standby));
-
-        var sites = ClusterExplainer.Explain(SurveyBuilder.Healthy(given)).Sites;
-
-        Assert.Contains(expected, sites[0].Outcome, StringComparison.Ordinal);
-        Assert.Equal([true], sites.Skip(1).Select(site => site.IsTolerated));
-    }
 }

@@ -49,7 +49,7 @@ public sealed class HelmChartTests(KubernetesCluster cluster)
             [[ $(sql 'SELECT pg_is_in_recovery()' db-replica) == t ]]
             [[ $(api db-0 restart --write-out '%{http_code}' --request POST) == 401 ]]
             fails deploy --set replicas=1
-            ctl why | grep 'If site db-1 is lost'
+            ctl list --site db-1 | grep 'Site: db-1'
             kubectl exec db-0 -- curl -fs --cacert /etc/tls/ca.crt --output /dev/null https://localhost:8080
             """
         );

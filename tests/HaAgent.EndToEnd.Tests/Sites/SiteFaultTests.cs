@@ -84,10 +84,6 @@ public class SiteFaultTests : FaultTestBase
     {
         var site = await GetSynchronousSiteAsync(leader);
         Assert.NotEqual(GetSite(leader.Name), site);
-        Assert.Matches(
-            $"If site {GetSite(leader.Name)} is lost, . takes over, no acknowledged",
-            (await Cluster.Ctl.RunAsync(["why"])).Out
-        );
         Assert.Contains(
             $"Site: {site},",
             (await Cluster.Ctl.RunAsync(["list", "--site", site])).Out,

@@ -21,18 +21,7 @@ export function topologyPanel({ cluster }) {
     <div class="topology" tabindex="0" role="group" aria-label="Replication tree">
       ${connected ? html`<ul class="tree"><li>${subtree(connected)}</li></ul>` : nothing}
       ${detached.length > 0 ? detachedTrees(detached) : nothing}
-      ${cluster.why.sites.length > 0 ? html`<ul class="sites">${cluster.why.sites.map(site)}</ul>` : nothing}
     </div>`);
-}
-
-function site({ name, members, outcome, is_tolerated: isTolerated }) {
-  return html`
-    <li class="detached">
-      <h3>Site ${name}</h3>
-      <p class="member-name">${members.join(", ") || "No members"}</p>
-      <p class="muted small">If it is lost, ${outcome}.</p>
-      ${isTolerated ? nothing : badge("warning", "Writes would stop")}
-    </li>`;
 }
 
 function applyFindings(member, cluster) {
