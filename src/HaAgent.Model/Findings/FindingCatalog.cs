@@ -168,7 +168,6 @@ public static class FindingCatalog
     public static readonly FindingKind PoolerNoServer = Add("pooler_no_server", Writes, Indirect);
     public static readonly FindingKind PoolerClientsWaiting = Add("pooler_clients_waiting", Writes);
     public static readonly FindingKind PoolerExhaustsServer = Add("pooler_exhausts_server", Writes);
-    public static readonly FindingKind PoolerPoolsTooLarge = Add("pooler_pools_too_large", Writes, Setup);
     public static readonly FindingKind PoolerLoginRetry = Add("pooler_login_retry", Failover, Setup);
     public static readonly FindingKind PoolerMinPoolSize = Add("pooler_min_pool_size", Failover, Setup);
     public static readonly FindingKind PoolerSessionMode = Add("pooler_session_mode", Failover, Setup);

@@ -64,35 +64,6 @@ public class DoctorPoolerTests : DoctorTestBase
     }
 
     [Fact]
-    public async Task WarnsOfPoolsThatExceedMaxConnections()
-    {
-        await PrepareAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
-        var node = Cluster.Nodes[0];
-        await using var first = await StartPoolerAsync("p1");
-        await using var second = await StartPoolerAsync("p2");
-        await using var third = await StartPoolerAsync("p3");
-        PgBouncerServer.Configure(node, PgBouncerServer.BuildSection(first, [first, second, third]));
-        await Cluster.StartAgentsAsync();
-
-        var report = await WaitForCauseAsync("pooler_pools_too_large");
-        Assert.Contains("3 pools allow 105 connections", report.Problems[0], StringComparison.Ordinal);
-
-        await FollowAdviceAsync(report, "pooler_pools_too_large", "--force");
-        await FollowAdviceAsync(await WaitForCauseAsync("pending_restart"), "pending_restart", "--force");
-        await ExpectAsync();
-        Assert.Equal("128", await node.QueryAsync("SHOW max_connections"));
-
-        async Task<PgBouncerServer> StartPoolerAsync(string name)
-        {
-            var pooler = await PgBouncerServer.StartAsync(Path.Join(Cluster.RootDirectory, name), "unused");
-            var entry = $"[databases]\napp = host=127.0.0.1 port={node.Configuration.PostgresPort} pool_size=35\n";
-            await File.WriteAllTextAsync(pooler.DatabasesFile, entry);
-            await pooler.RunAsync("RELOAD");
-            return pooler;
-        }
-    }
-
-    [Fact]
     public async Task NamesErrorsThatOnlyTheClientsOfAPoolerGet()
     {
         await PrepareAsync(new ClusterOptions { Nodes = 1, UseWitness = false });

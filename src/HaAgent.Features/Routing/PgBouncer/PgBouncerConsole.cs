@@ -22,9 +22,6 @@ public sealed record PooledDatabase(string Name, SqlAddress Server, int Connecti
     /// <summary>Whether <c>DISABLE</c> makes the database reject new clients.</summary>
     public bool IsDisabled { get; init; }
 
-    /// <summary>How many server connections one user can get, including the reserve pool.</summary>
-    public int Capacity { get; init; }
-
     /// <summary>Whether the pools of all users together have reached <c>max_db_connections</c>.</summary>
     public bool IsFull { get; init; }
 }
@@ -97,8 +94,6 @@ public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, T
         [
             .. from row in await ShowAsync("DATABASES", cancellationToken)
             where row("name") != AdminDatabase
-            let reserve = ToInteger(row("reserve_pool") + row("reserve_pool_size")) // renamed in PgBouncer 1.24
-            let size = ToInteger(row("pool_size")) + reserve
             let limit = ToInteger(row("max_connections"))
             select new PooledDatabase(
                 row("name"),
@@ -110,7 +105,6 @@ public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, T
                 MinPoolSize = ToInteger(row("min_pool_size")),
                 PoolMode = row("pool_mode"),
                 IsDisabled = row("disabled") == "1",
-                Capacity = limit > 0 ? Math.Min(size, limit) : size,
                 IsFull = limit > 0 && ToInteger(row("current_connections")) >= limit,
             },
         ];

@@ -67,7 +67,7 @@ internal sealed class PoolerMonitor(
         return RedundantRoutes
             .Judge([.. routes])
             .Append(local)
-            .Append(CheckPoolSizes([.. reports.SelectMany(report => report.Databases)], check.Commands))
+            .Append(CheckOpenConnections([.. reports.SelectMany(report => report.Databases)], check.Commands))
             .OfType<Finding>()
             .Where(finding => finding.Kind != FindingCatalog.PoolerPaused || !IsHandingOver())
             .DistinctBy(finding => finding.Cause)
@@ -158,7 +158,7 @@ internal sealed class PoolerMonitor(
         return [.. addresses.Select(address => context.CreateConsole(address, options))];
     }
 
-    private Finding? CheckPoolSizes(List<PooledDatabase> databases, AdviceCommands commands)
+    private Finding? CheckOpenConnections(List<PooledDatabase> databases, AdviceCommands commands)
     {
         if (databases.Count == 0)
         {
@@ -170,23 +170,18 @@ internal sealed class PoolerMonitor(
         var reserved =
             (Read("superuser_reserved_connections") ?? DefaultSuperuserConnections)
             + (Read("reserved_connections") ?? 0);
-        var capacity = databases.Sum(database => (long)database.Capacity);
         var open = databases.Sum(database => database.Connections);
-        if (Math.Max(capacity, open) + reserved <= limit)
+        if (limit is null || open + reserved < limit * NearlyAll)
         {
             return null;
         }
 
-        var (kind, cause) =
-            open + reserved >= limit * NearlyAll
-                ? (FindingCatalog.PoolerExhaustsServer, "PgBouncer's pools exceed max_connections, and use it up")
-                : (FindingCatalog.PoolerPoolsTooLarge, "PgBouncer's pools together exceed max_connections");
-        return kind.Warning(
-            cause,
-            $"{databases.Count} pools allow {capacity} connections to the primary, and {open} are open; "
+        return FindingCatalog.PoolerExhaustsServer.Warning(
+            "PgBouncer's pools use up max_connections",
+            $"{databases.Count} pools have {open} connections to the primary; "
                 + $"max_connections is {limit}, of which {reserved} are reserved",
             "Lower pool_size or max_db_connections in PgBouncer, or raise max_connections and restart the members.",
-            commands.SetParameter("max_connections", $"{Math.Max(capacity, open) + reserved + SpareConnections}")
+            commands.SetParameter("max_connections", $"{open + reserved + SpareConnections}")
         );
 
         long? Read(string name) => ValueParsers.ParseInteger(parameters.GetValueOrDefault(name));

@@ -40,7 +40,7 @@ public sealed class PgBouncerConsoleTests : IDisposable
         var error = await Assert.ThrowsAsync<PgBouncerException>(() => intruder.ReloadAsync([], Token));
 
         Assert.Equal(
-            [new PooledDatabase(Database, new("127.0.0.1", 1), Connections: 0, IsPaused: true) { Capacity = 20 }],
+            [new PooledDatabase(Database, new("127.0.0.1", 1), Connections: 0, IsPaused: true)],
             paused
         );
         Assert.False((await pooler.GetDatabaseAsync()).IsPaused);
