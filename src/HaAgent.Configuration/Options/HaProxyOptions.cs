@@ -9,12 +9,7 @@ namespace HaAgent.Configuration.Options;
 /// <summary>The section <c>haagent.haproxy</c> of the local configuration; see docs/configure/haproxy.md.</summary>
 /// <param name="Sockets">The admin sockets to which the agent pushes. Empty disables the push.</param>
 /// <param name="Backends">The backends of this cluster. Not empty if there are sockets.</param>
-/// <param name="AgentCheckPort">The port on which the agent answers agent checks, or null.</param>
-public sealed record HaProxyOptions(
-    ImmutableArray<HaProxySocket> Sockets,
-    ImmutableArray<HaProxyBackend> Backends,
-    int? AgentCheckPort
-)
+public sealed record HaProxyOptions(ImmutableArray<HaProxySocket> Sockets, ImmutableArray<HaProxyBackend> Backends)
 {
     /// <param name="root">The whole configuration.</param>
     /// <exception cref="ConfigurationException">A setting is invalid.</exception>
@@ -24,10 +19,8 @@ public sealed record HaProxyOptions(
         var names = (HaProxySchema.Backends.Read(root) ?? []).Select(pair => pair.Key);
         var options = new HaProxyOptions(
             [.. HaProxySchema.Sockets.Read(root) ?? []],
-            [.. names.Select(name => ReadBackend(backends, name))],
-            HaProxySchema.AgentCheckPort.Read(root)
+            [.. names.Select(name => ReadBackend(backends, name))]
         );
-        ListenPorts.RequireOther(root, HaProxySchema.AgentCheckPort, options.AgentCheckPort);
         return options is { Sockets.IsEmpty: false, Backends.IsEmpty: true }
             ? throw HaProxySchema.Backends.CreateError(
                 root,
@@ -75,10 +68,4 @@ public static class HaProxySchema
             .Select(HaProxyCheck.Parse),
         RejectsEmpty | RejectsNull
     );
-
-    /// <summary>
-    /// The port for <see href="docs/configure/haproxy.md#the-agent-check">HAProxy's agent check</see>, on the addresses
-    /// of <c>restapi.listen</c>.
-    /// </summary>
-    public static readonly Setting<int?> AgentCheckPort = Section.Optional("agent_check_port", PortNumber);
 }

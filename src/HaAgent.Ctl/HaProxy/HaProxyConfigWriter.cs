@@ -105,10 +105,6 @@ internal sealed class HaProxyConfigWriter(HaProxyLayout layout)
 
         yield return "    srvtcpka-idle 3s";
         yield return "    srvtcpka-intvl 1s";
-        if (layout.Members.Any(member => member.AgentPort is not null))
-        {
-            yield return $"    default-server agent-inter 100ms agent-send \"{backend.Check.Target}\\n\"";
-        }
 
         // HAProxy 2.6 ignores tcp-ut on a default-server line. The timeout must exceed the usual pause of the poolers,
         // because it also applies while a pooler does not read a long query.
@@ -134,15 +130,9 @@ internal sealed class HaProxyConfigWriter(HaProxyLayout layout)
         }
 
         // If the agents report changes of role, faster checks would only close all sessions when an agent restarts.
-        if (layout.UsesPush || member.AgentPort is not null)
+        if (layout.UsesPush)
         {
             yield return "fastinter 1s";
-        }
-
-        // The agent check keeps a replica out of the write backend, so one passed HTTP check is sufficient.
-        if (member.AgentPort is { } port)
-        {
-            yield return $"agent-check agent-port {port} rise 1 downinter 200ms";
         }
     }
 

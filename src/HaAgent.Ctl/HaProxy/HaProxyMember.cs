@@ -8,7 +8,7 @@ namespace HaAgent.Ctl.HaProxy;
 /// <summary>The addresses that HAProxy needs for one member. All values are safe in its configuration.</summary>
 /// <param name="Server">Where clients are sent: PostgreSQL or PgBouncer.</param>
 /// <param name="Api">Where health checks are sent.</param>
-internal sealed record HaProxyMember(string Name, MemberAddress Server, MemberAddress Api, bool UsesTls, int? AgentPort)
+internal sealed record HaProxyMember(string Name, MemberAddress Server, MemberAddress Api, bool UsesTls)
 {
     /// <summary>Returns null if the member key lacks a usable address.</summary>
     /// <param name="poolerPort">
@@ -16,7 +16,6 @@ internal sealed record HaProxyMember(string Name, MemberAddress Server, MemberAd
     /// </param>
     public static HaProxyMember? From(Member member, int? poolerPort)
     {
-        var record = member.ParseRecord();
         var usesTls = member.ApiUrl?.StartsWith("https://", StringComparison.OrdinalIgnoreCase) == true;
         var server = ParseAddress(member.ConnUrl, 5432);
         if (server is null || ParseAddress(member.ApiUrl, usesTls ? 443 : 80) is not { } api)
@@ -26,17 +25,10 @@ internal sealed record HaProxyMember(string Name, MemberAddress Server, MemberAd
 
         if (poolerPort is { } port)
         {
-            server = ParseAddress(record.GetText("proxy_url"), port) ?? server with { Port = port };
+            server = ParseAddress(member.ParseRecord().GetText("proxy_url"), port) ?? server with { Port = port };
         }
 
-        var agentPort = record.GetInteger("haagent", "agent_check_port");
-        return new HaProxyMember(
-            HaProxyBackend.ToIdentifier(member.Name.Value),
-            server,
-            api,
-            usesTls,
-            agentPort is > 0 and <= ushort.MaxValue ? (int)agentPort : null
-        );
+        return new HaProxyMember(HaProxyBackend.ToIdentifier(member.Name.Value), server, api, usesTls);
     }
 
     private static MemberAddress? ParseAddress(string? url, int defaultPort) =>

@@ -56,7 +56,7 @@ public sealed record LocalKnowledge(
             isLoopStalled,
             GetUnconfirmedBytes(view.Sql()),
             members.ToDictionary(member => member.Name.Value, member => member.ApiUrl!), // The filter excludes null.
-            new ClientRouting(view.CanPausePoolers, view.Settings.HaProxy.PushesLeader, view.FloatingIp is not null),
+            new ClientRouting(view.CanPausePoolers, view.Settings.PushesLeaderToHaProxy, view.FloatingIp is not null),
             FindStalledStandbys(view.Sql(), view.State.WalSenders)
         )
         {

@@ -23,12 +23,10 @@ internal interface IAgentFeature
 
 /// <summary>The input and the findings of <see cref="IAgentFeature.CheckAsync"/>.</summary>
 /// <param name="Options">The options, read without the invalid settings.</param>
-/// <param name="IgnoresListenPorts">Whether a port that is in use is accepted (the <c>-i</c> option).</param>
 /// <param name="Findings">Those that are not OK are printed as warnings, whatever their severity.</param>
 internal sealed record FeatureCheck(
     LocalConfiguration Local,
     FeatureOptions Options,
-    bool IgnoresListenPorts,
     List<ConfigurationException> Errors,
     List<Finding> Findings
 )

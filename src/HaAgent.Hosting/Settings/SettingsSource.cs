@@ -57,7 +57,7 @@ internal sealed class SettingsSource : ISettingsSource
     private volatile HaSettings _current;
     private string? _noticesLogged;
     private string? _apiUrl;
-    private HaProxyUsage _haProxy;
+    private bool _pushesLeaderToHaProxy;
 
     /// <exception cref="ConfigurationException">
     /// The cached or bootstrap dynamic configuration is invalid, and there is no previous one to fall back on.
@@ -189,12 +189,12 @@ internal sealed class SettingsSource : ISettingsSource
         Changed?.Invoke();
     }
 
-    public void SetHaProxyUsage(HaProxyUsage usage)
+    public void SetPushesLeaderToHaProxy(bool pushes)
     {
         lock (_lock)
         {
-            _haProxy = usage;
-            _current = _current with { HaProxy = usage };
+            _pushesLeaderToHaProxy = pushes;
+            _current = _current with { PushesLeaderToHaProxy = pushes };
         }
 
         Changed?.Invoke();
@@ -399,7 +399,7 @@ internal sealed class SettingsSource : ISettingsSource
             ReloadCount = _reloadCount,
             HasUnpublishedSetting = _isSuspensionUnpublished,
             ApiUrl = _apiUrl,
-            HaProxy = _haProxy,
+            PushesLeaderToHaProxy = _pushesLeaderToHaProxy,
             Platform = _platform,
         };
     }

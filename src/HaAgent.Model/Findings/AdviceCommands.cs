@@ -51,8 +51,6 @@ public sealed class AdviceCommands(string scope, NodeName member)
         $"echo {ShellArguments.Quote(command)} | socat stdio "
         + ShellArguments.Quote(socket.StartsWith('/') ? socket : $"TCP:{socket}");
 
-    public static string ShowPortOwner(int port) => $"ss -ltnp sport = {port}";
-
     public static string RestartAgentAndServer() => "systemctl restart haagent";
 
     public static string ShowIpAddresses() => "ip address show";

@@ -176,7 +176,6 @@ public static class FindingCatalog
     public static readonly FindingKind HaProxyWrongServer = Add("haproxy_wrong_server", Writes);
     public static readonly FindingKind HaProxyFull = Add("haproxy_full", Writes, Indirect);
     public static readonly FindingKind HaProxyPushIneffective = Add("haproxy_push_ineffective", Failover, Setup);
-    public static readonly FindingKind HaProxyAgentPort = Add("haproxy_agent_port", Failover);
     public static readonly FindingKind FloatingIpMissing = Add("floating_ip_missing", Writes);
     public static readonly FindingKind FloatingIpNotListening = Add("floating_ip_not_listening", Writes);
     public static readonly FindingKind FloatingIpSubnet = Add("floating_ip_subnet", Writes, Setup);

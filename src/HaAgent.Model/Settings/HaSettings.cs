@@ -140,7 +140,8 @@ public sealed record HaSettings
     /// <summary>This member's REST API URL if a reload changed it; otherwise null.</summary>
     public string? ApiUrl { get; init; }
 
-    public HaProxyUsage HaProxy { get; init; }
+    /// <summary>Whether the agent pushes the leader's state to the runtime API of HAProxy.</summary>
+    public bool PushesLeaderToHaProxy { get; init; }
 
     /// <summary>Selects the commands that findings advise.</summary>
     public AdvicePlatform Platform { get; init; }

@@ -61,7 +61,6 @@ internal static partial class MemberRecordTask
             ProxyUrl = view.Postgres.ProxyUrl,
             Site = identity.Site,
             WalKey = identity.WalKey,
-            AgentCheckPort = view.Settings.HaProxy.AgentCheckPort,
             State = state,
             Role = PublishedState.GetRole(view),
             CheckpointAfterPromoteMissing =

@@ -156,7 +156,7 @@ internal sealed class StatusPublisher(
         _interruptedSince = isInterrupted ? _interruptedSince ?? view.At : null;
 
         // A push marks the server up again at once, and a check that passes meanwhile would undo the push to down.
-        var grace = view.Settings.HaProxy.PushesLeader ? TimeSpan.Zero : InterruptionGrace;
+        var grace = view.Settings.PushesLeaderToHaProxy ? TimeSpan.Zero : InterruptionGrace;
         return view.State.Server.WasFenced || view.IsKilled() || EarlyTakeoverPolicy.IsIsolated(view)
             ? Instant.Zero
             : _interruptedSince + grace ?? Instant.Never;

@@ -82,7 +82,7 @@ internal static class StartupDryRun
         var options = local.Schema.Sections.Select(section =>
             ReadCollectingErrors(local.Root, section.ReadOptions, errors)
         );
-        var check = new FeatureCheck(local, new([.. options]), validation.IgnoresListenPort, errors, Findings: []);
+        var check = new FeatureCheck(local, new([.. options]), errors, Findings: []);
         foreach (var feature in AgentFeatures.All)
         {
             try

@@ -9,27 +9,17 @@ namespace HaAgent.Ctl.Tests.Commands;
 /// <summary>Every printed configuration is checked with <c>haproxy -c</c>.</summary>
 public sealed class HaProxyConfigCommandTests : IDisposable
 {
-    private const string AgentCheck = ""","haagent":{"agent_check_port":8009}""";
-
     private readonly TempDirectory _directory = TempDirectory.Create("cfg", withSpace: true);
     private readonly FakeClusterDcs _cluster = SampleClusters.ThreeMembers();
 
     public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public async Task AddsAgentCheckOnlyForMembersThatListen()
+    public async Task PrintsOnlyHttpChecks_WithoutThePush()
     {
-        _cluster["members/n1"] = SampleClusters.ReplicaMemberJson("10.0.0.2", extraFields: AgentCheck);
-
         var text = await PrintAsync("{}");
 
         Assert.Contains("server n0 10.0.0.1:5432 check port 8008\n", text, StringComparison.Ordinal);
-        Assert.Contains(
-            "2:5432 check port 8008 fastinter 1s agent-check agent-port 8009",
-            text,
-            StringComparison.Ordinal
-        );
-        Assert.Contains("agent-send \"/replica\\n\"", text, StringComparison.Ordinal);
         Assert.DoesNotContain("stats socket", text, StringComparison.Ordinal);
     }
 
@@ -37,7 +27,7 @@ public sealed class HaProxyConfigCommandTests : IDisposable
     public async Task HandlesIpv6TlsAndUnusualNames()
     {
         var files = TestCertificates.Create(_directory.Path);
-        _cluster["members/n0"] = SampleClusters.PrimaryMemberJson("[fd00::1]", "https://[fd00::2]:8443", AgentCheck);
+        _cluster["members/n0"] = SampleClusters.PrimaryMemberJson("[fd00::1]", "https://[fd00::2]:8443");
         _cluster["members/n 1"] = SampleClusters.ReplicaMemberJson("db.invalid", "https://db.invalid:8008");
         _cluster["members/n#1"] = SampleClusters.ReplicaMemberJson("10.0.0.9");
         _cluster["members/bad"] = SampleClusters.ReplicaMemberJson("a$b");

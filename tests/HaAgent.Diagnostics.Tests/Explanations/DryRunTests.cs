@@ -86,7 +86,7 @@ public class DryRunTests
 
         static Given WithRouting(Given given) =>
             given
-                .WithSettings(settings => settings with { HaProxy = new(AgentCheckPort: null, PushesLeader: true) })
+                .WithSettings(settings => settings with { PushesLeaderToHaProxy = true })
                 .With(view => view with { CanPausePoolers = true, FloatingIp = new(IsHeld: false, default) });
     }
 

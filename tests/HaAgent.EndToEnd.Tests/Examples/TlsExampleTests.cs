@@ -14,7 +14,6 @@ public class TlsExampleTests() : DeploymentTestBase("tls")
         await WaitForPreferredStandbyAsync();
         await SwitchOverAsync("with health checks only");
         await ReinitializeFromReplicaAsync();
-        await SwitchOverWithAgentCheckAsync();
         await LoseAndRestoreLeaderHostAsync(mayLoseCommits: false);
         await KillOnlyProxyAsync();
         await StopClientsAndAssertSafetyAsync();
@@ -43,16 +42,6 @@ public class TlsExampleTests() : DeploymentTestBase("tls")
                 """
             );
         Assert.Matches("(?s)no encryption.*HTTP/1.. 403.*alert (bad certificate|certificate required)", refusals);
-    }
-
-    private async Task SwitchOverWithAgentCheckAsync()
-    {
-        var oldLeader = await WaitUntilHealthyAsync();
-        await Deployment.RunSectionAsync("Make HAProxy follow at once");
-
-        await SwitchOverAsync("with the agent check");
-
-        await Deployment["proxy1"].WaitForLogAsync($"Server primary/{oldLeader.Name} is DOWN.*via agent");
     }
 
     /// <summary>Waits until the standby with the highest <c>sync_priority</c> is synchronous.</summary>

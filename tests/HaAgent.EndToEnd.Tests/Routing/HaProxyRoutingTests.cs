@@ -41,7 +41,6 @@ public sealed class HaProxyRoutingTests : ClusterTestBase
         await WaitForRolesAsync(shared, "pg-", second, first, third);
         await WaitForRolesAsync(local, "pg-", second, first, third);
         await WaitForRolesAsync(printed, "", second, first, third);
-        Assert.Equal("L7STS", (await printed.GetColumnAsync("write", "agent_status"))[first.Name].TrimStart('*', ' '));
 
         // The lost host cannot push anything, and the reloaded HAProxy has none of the earlier pushes.
         await shared.StartAsync(BuildConfiguration(shared));
@@ -128,17 +127,11 @@ public sealed class HaProxyRoutingTests : ClusterTestBase
         {
             ["sockets"] = new JsonArray([.. sockets.Select(socket => (JsonNode)socket)]),
             ["backends"] = new JsonObject { ["write"] = "/primary", ["read"] = "/replica" },
-            ["agent_check_port"] = Ports.Lease(),
         };
         var overrides = new JsonObject { ["haagent"] = new JsonObject { ["haproxy"] = section } };
         node.WriteConfiguration(node.Configuration with { LocalOverrides = overrides });
         node.Agent.Send(Signal.Hangup);
-        await Eventually.HoldsAsync($"{node.Name} publishes its port", LongTimeout, async () =>
-            (await Cluster.ReadDcsKeyAsync($"members/{node.Name}"))?.Value.Contains(
-                "agent_check_port",
-                StringComparison.Ordinal
-            ) == true
-        );
+        await node.WaitForLogAsync(LongTimeout, LogId.HaProxyPushReady);
     }
 
     private async Task StartWithPrintedConfigurationAsync(HaProxyInstance haproxy)

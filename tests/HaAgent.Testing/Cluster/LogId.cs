@@ -91,6 +91,7 @@ public enum LogId
     PoolerRepointed = 7002,
     Following = 7040,
     PoolerNotConfigured = 7049,
+    HaProxyPushReady = 7100,
     HaProxyPushFailed = 7102,
     FloatingIpAdded = 7200,
     FloatingIpRemoved = 7201,

@@ -19,7 +19,6 @@ public sealed class HaProxySettingsTests : IDisposable
     [InlineData("{backends: [w]}", "haagent.haproxy.backends = ")]
     [InlineData("{backends: {'w;shutdown': /}}", "is not the name of a backend")]
     [InlineData("{backends: {w: /primry}}", "haagent.haproxy.backends.w = '/primry'")]
-    [InlineData("{agent_check_port: 70000}", "must be a port from 1 to 65535")]
     public async Task RejectsInvalidSetting_InValidationStartAndReload(string section, string message)
     {
         _harness.Write($"haagent: {{haproxy: {section}}}");

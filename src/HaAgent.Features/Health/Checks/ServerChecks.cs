@@ -92,9 +92,7 @@ internal sealed class ServerChecks(ServerClient postgres)
                 PostgresSchema.ProxyAddress.ReadOrDefault(context.Options.Local.Root) is not null
                 || ClientAddressSchema.Addresses.ReadOrDefault(context.Options.Local.Root) is not null
                 || context.Options.Features.Find<PgBouncerOptions>() is not null
-                || context.Options.Features.Find<HaProxyOptions>()
-                    is { Sockets.IsEmpty: false }
-                        or { AgentCheckPort: not null },
+                || context.Options.Features.Find<HaProxyOptions>() is { Sockets.IsEmpty: false },
             Faults = context.Faults,
             RecurringError = _log.RecurringError,
             AreWritesFailing = _log.AreWritesFailing,

@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using HaAgent.Configuration.Options;
 using HaAgent.Features.Health.Checks;
 using HaAgent.Features.Health.Scheduling;
@@ -7,14 +6,13 @@ using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Settings;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
-using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Runtime.Status;
 
 namespace HaAgent.Features.Routing.HaProxy;
 
-/// <summary>The push to HAProxy and the agent check; see docs/configure/haproxy.md.</summary>
+/// <summary>The push to HAProxy; see docs/configure/haproxy.md.</summary>
 internal sealed class HaProxyFeature : IAgentFeature
 {
     public IEnumerable<SettingSection> Sections => [HaProxySchema.Section];
@@ -34,24 +32,6 @@ internal sealed class HaProxyFeature : IAgentFeature
             ApiUrl = "http://" + RestApiSchema.ConnectAddress.ReadOrDefault(root),
         };
         check.Findings.AddRange(await HaProxyFindings.CollectAsync(options, self, leader: null, TimeProvider.System));
-
-        var listen = ValueParsers.ParseHostAndPort(RestApiSchema.Listen.ReadOrDefault(root), defaultPort: 0);
-        if (check.IgnoresListenPorts || options.AgentCheckPort is not { } port || listen is not var (host, _))
-        {
-            return;
-        }
-
-        try
-        {
-            foreach (var socket in await AgentCheckListener.BindAsync(host, port, cancellationToken))
-            {
-                socket.Dispose();
-            }
-        }
-        catch (Exception e) when (e is SocketException or ArgumentException)
-        {
-            check.Findings.Add(HaProxyFindings.ReportAgentPort(port, e.Message));
-        }
     }
 
     public void AddServices(IServiceCollection services)
@@ -59,7 +39,7 @@ internal sealed class HaProxyFeature : IAgentFeature
         services.AddSingleton(provider => new HaProxyRouter(
             provider.GetRequiredService<NodeIdentity>(),
             provider.GetRequiredService<StatusCache>(),
-            provider.GetRequiredService<SettingsSource>().SetHaProxyUsage,
+            provider.GetRequiredService<SettingsSource>().SetPushesLeaderToHaProxy,
             provider.GetRequiredService<TimeProvider>(),
             provider.GetRequiredService<ILoggerFactory>().CreateLogger("HaAgent.HaProxy")
         )
@@ -67,23 +47,17 @@ internal sealed class HaProxyFeature : IAgentFeature
             Progress = provider.GetRequiredService<RoutingProgress>(),
         });
         services.AddReloadable<HaProxyRouter>();
-        services.AddSingleton(provider =>
-            CreateCheck(provider.GetRequiredService<HaProxyRouter>(), provider.GetRequiredService<TimeProvider>())
-        );
+        services.AddSingleton(provider => CreateCheck(provider.GetRequiredService<TimeProvider>()));
     }
 
-    private static NodeCheck CreateCheck(HaProxyRouter router, TimeProvider clock) =>
-        new("HAProxy", Question.Writes, CheckSchedule.Periodic, check => CheckRoutesAsync(check, router, clock))
+    private static NodeCheck CreateCheck(TimeProvider clock) =>
+        new("HAProxy", Question.Writes, CheckSchedule.Periodic, check => CheckRoutesAsync(check, clock))
         {
             MayBlock = false,
         };
 
     // Every member asks, because a socket may be reachable only from its own host.
-    private static async Task<IEnumerable<Finding>> CheckRoutesAsync(
-        CheckContext check,
-        HaProxyRouter router,
-        TimeProvider clock
-    )
+    private static async Task<IEnumerable<Finding>> CheckRoutesAsync(CheckContext check, TimeProvider clock)
     {
         var options = check.Options.Features.Find<HaProxyOptions>()!;
         var findings = check.Status.LastCluster?.FindMember(check.Status.Name) is { } self
@@ -93,11 +67,8 @@ internal sealed class HaProxyFeature : IAgentFeature
         // Other hosts may have a HAProxy too. The leader then measures whether any of them accepts connections.
         var hasOtherProxies =
             ClientAddressSchema.Addresses.Read(check.Options.Local.Root)?.Length > options.Sockets.Length;
-        return findings
-            .Select(finding =>
-                hasOtherProxies && !HaProxyFindings.HoldsClients(finding) ? finding.AtMostWarning() : finding
-            )
-            .Append(router.ListenProblem)
-            .OfType<Finding>();
+        return findings.Select(finding =>
+            hasOtherProxies && !HaProxyFindings.HoldsClients(finding) ? finding.AtMostWarning() : finding
+        );
     }
 }

@@ -33,14 +33,6 @@ internal sealed class HaProxyFindings(RuntimeApiClient client, Member self, Memb
         || finding.Kind == FindingCatalog.HaProxyNoPrimary
         || finding.Kind == FindingCatalog.HaProxyFull;
 
-    public static Finding ReportAgentPort(int port, string error) =>
-        FindingCatalog.HaProxyAgentPort.Warning(
-            $"the agent cannot listen on port {port} for HAProxy's agent check",
-            error,
-            "Free the port, or change haagent.haproxy.agent_check_port.",
-            AdviceCommands.ShowPortOwner(port)
-        );
-
     private async Task<Finding[]> CheckAsync(IReadOnlyList<HaProxyBackend> backends)
     {
         try

@@ -1,6 +1,6 @@
 namespace HaAgent.Features.Routing.HaProxy;
 
-/// <summary>Log messages of the push and the agent check (event IDs 7100 to 7199).</summary>
+/// <summary>Log messages of the push (event IDs 7100 to 7199).</summary>
 internal static partial class HaProxyLog
 {
     [LoggerMessage(EventId = 7100, Level = LogLevel.Information, Message = "HAProxy at {Address} accepts pushes")]
@@ -26,24 +26,4 @@ internal static partial class HaProxyLog
         Message = "The push to HAProxy at {Address} failed because of an internal error"
     )]
     public static partial void PushCrashed(ILogger log, string address, Exception exception);
-
-    [LoggerMessage(
-        EventId = 7110,
-        Level = LogLevel.Information,
-        Message = "Answering HAProxy's agent checks on port {Port}"
-    )]
-    public static partial void Listening(ILogger log, int port);
-
-    [LoggerMessage(
-        EventId = 7111,
-        Message = "Cannot listen on haagent.haproxy.agent_check_port {Port}, and will try again: {Error}"
-    )]
-    public static partial void ListenFailed(ILogger log, LogLevel level, int port, string error);
-
-    [LoggerMessage(
-        EventId = 7112,
-        Level = LogLevel.Warning,
-        Message = "An agent check sent '{Request}' instead of the path of a health check. Set agent-send in haproxy.cfg, for example to /primary. Further such requests are not logged"
-    )]
-    public static partial void InvalidAgentCheck(ILogger log, string request);
 }

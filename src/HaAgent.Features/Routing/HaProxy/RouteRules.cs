@@ -17,7 +17,7 @@ internal enum RouteState
     Down,
 }
 
-/// <summary>Pure functions that derive a <see cref="RouteState"/> for the push and for the agent check.</summary>
+/// <summary>Pure functions that derive a <see cref="RouteState"/> for the push.</summary>
 /// <remarks>
 /// HAProxy applies these results without waiting for <c>fall</c>, and may close all sessions of a server that is down.
 /// A failing health check alone is therefore not enough for <see cref="RouteState.Down"/>: the cause must be known.

@@ -83,7 +83,7 @@ internal sealed class HttpServer(HttpServerOptions options) : IConnectionListene
     ) => new(new ClientListener(ClientListener.Listen(endpoint), _table, options));
 
     /// <summary>Returns the addresses to bind; null for all interfaces.</summary>
-    public static async Task<IReadOnlyList<IPAddress>?> ResolveAsync(string host, CancellationToken cancellationToken)
+    private static async Task<IReadOnlyList<IPAddress>?> ResolveAsync(string host, CancellationToken cancellationToken)
     {
         if (host is "" or "*")
         {

@@ -205,7 +205,6 @@ public static class MemberRecord
             ["logical_slots"] = JsonText.NonEmpty(fields.UsableLogicalSlots.ToJsonArray()),
             ["slots"] = JsonText.NonEmpty(fields.Slots.ToJsonArray()),
             ["wal_key"] = fields.WalKey,
-            ["agent_check_port"] = fields.AgentCheckPort,
             ["copied_bytes"] = fields.CopiedBytes?.Value,
             ["problem"] = fields.Problem is { } problem ? PrintableText.Escape(problem) : null,
             ["invalid_settings"] = JsonText.NonEmpty(invalid.Take(MaxInvalidSettings).ToJsonArray()),

@@ -61,9 +61,6 @@ public sealed record MemberRecordFields
     /// <inheritdoc cref="HaAgent.Model.Cluster.Member.CheckpointerPid"/>
     public int? CheckpointerPid { get; init; }
 
-    /// <inheritdoc cref="HaProxyUsage.AgentCheckPort"/>
-    public int? AgentCheckPort { get; init; }
-
     /// <summary>The size of the data directory during replica creation; otherwise null.</summary>
     public ByteCount? CopiedBytes { get; init; }
 

@@ -14,7 +14,7 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Features.Tests.Routing.HaProxy;
 
-/// <summary>Tests the push and the agent check with a real HAProxy, whose own checks always fail.</summary>
+/// <summary>Tests the push with a real HAProxy, whose own checks always fail.</summary>
 [Quick]
 public sealed class HaProxyRouterTests : IAsyncDisposable
 {
@@ -131,7 +131,6 @@ public sealed class HaProxyRouterTests : IAsyncDisposable
             $$"""
             sockets: ['{{_haproxy.SocketPath}}', '{{restricted}}', /nonexistent, 'localhost:{{_haproxy.ReadPort}}']
             backends: {unchecked: /primary, foreign: /primary, missing: /replica}
-            agent_check_port: {{_haproxy.AdminPort}}
             """
         );
 
@@ -141,35 +140,6 @@ public sealed class HaProxyRouterTests : IAsyncDisposable
         await WaitForLogAsync(LogLevel.Warning, "the socket has the level operator");
         await WaitForLogAsync(LogLevel.Warning, "the socket does not exist");
         await WaitForLogAsync(LogLevel.Warning, "it responded with \"HTTP/1.1 400");
-        await WaitForLogAsync(LogLevel.Error, "Cannot listen on haagent.haproxy.agent_check_port");
-    }
-
-    [Fact]
-    public async Task AgentCheckFollowsTheStatus_DespiteIdleConnectionsAndAReload()
-    {
-        var agent = $"127.0.0.1:1 agent-check agent-port {_haproxy.ReadPort} agent-inter 50ms agent-send";
-        await _haproxy.StartAsync(
-            $"""
-            {_haproxy.GlobalSection}
-            backend w
-                server primary {agent} "/primary\n"
-                server replica {agent} replica
-                server wrong {agent} "/nonsense\n"
-            """
-        );
-        _status.Publish(NodeStatusBuilder.Replica(_clock));
-        Apply($"{{agent_check_port: {_haproxy.ReadPort}}}");
-        await _haproxy.WaitUntilUpAsync("w", "replica", "wrong");
-
-        Apply($"{{agent_check_port: {_haproxy.ReadPort}}}");
-        await Eventually.HoldsAsync("the port is bound again", Timeout, () => Count("Answering") == 2, TestToken);
-        // Only the first invalid request is logged, and an idle connection counts as one.
-        await WaitForLogAsync(LogLevel.Warning, "An agent check sent '/nonsense'");
-        var idle = Enumerable.Range(0, 200).Select(_ => new TcpClient("127.0.0.1", _haproxy.ReadPort)).ToList();
-        _status.Publish(Primary);
-
-        await _haproxy.WaitUntilUpAsync("w", "primary", "wrong");
-        idle.ForEach(client => client.Dispose());
     }
 
     private int CountPushes() => Count("Marked the server w/n1 up");

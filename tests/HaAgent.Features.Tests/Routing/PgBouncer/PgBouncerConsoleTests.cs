@@ -39,10 +39,7 @@ public sealed class PgBouncerConsoleTests : IDisposable
         await console.ResumeAsync(["no \"such\" database"], Token);
         var error = await Assert.ThrowsAsync<PgBouncerException>(() => intruder.ReloadAsync([], Token));
 
-        Assert.Equal(
-            [new PooledDatabase(Database, new("127.0.0.1", 1), Connections: 0, IsPaused: true)],
-            paused
-        );
+        Assert.Equal([new PooledDatabase(Database, new("127.0.0.1", 1), Connections: 0, IsPaused: true)], paused);
         Assert.False((await pooler.GetDatabaseAsync()).IsPaused);
         Assert.False(error.IsUnreachable, error.Message);
         Assert.Contains("authentication failed", error.Message, StringComparison.Ordinal);
