@@ -216,6 +216,9 @@ public sealed class LocalPostgresServer : IPostgresServer, IConfigValidator, IRe
 
     public Task<WriteProbeResult> ProbeWritesAsync(Instant deadline) => _writeProbe.RunAsync(deadline);
 
+    /// <inheritdoc cref="WriteProbe.PassedAt"/>
+    public Instant? WriteProbePassedAt => _writeProbe.PassedAt;
+
     public Task<StepResult> InitializeAsync(CancellationToken cancellationToken) =>
         RunJobAsync(() => _bootstrapper.InitializeAsync(cancellationToken));
 

@@ -52,8 +52,8 @@ internal sealed class DoctorCommand : CtlCommand
             UsageExitCode = UnknownExitCode,
             Details =
             [
-                "The first lines show whether applications can write, a failover would work, the data could be "
-                    + "restored, and access is protected. Each problem follows with its cause and a command. "
+                "The first lines show whether applications can write, a failover would work, and the data could be "
+                    + "restored. Each problem follows with its cause and a command. "
                     + "Nothing is changed.",
                 "The exit code is that of a Nagios plugin: 0 if all is well, 1 for a warning, 2 for a critical "
                     + "finding, and 3 if nothing is wrong but something could not be checked.",
@@ -85,16 +85,15 @@ internal sealed class DoctorCommand : CtlCommand
         catch (Exception e) when (e is CtlException or ConfigurationException)
         {
             // Exit code 1 would mean a warning, and a script expects the usual format.
-            var finding = FindingCatalog.NotChecked.Unknown(
-                e.Message.TrimEnd('.'),
-                "Correct the command line or the configuration of haagentctl.",
-                command: null
-            );
-            Print(Assessment.Create([finding], []), scope, args, context);
+            const string Advice = "Correct the command line or the configuration of haagentctl.";
+            var finding = FindingCatalog.NotChecked.Unknown(e.Message.TrimEnd('.'), Advice, command: null);
+            var sources = AnswerSources.None(NotObserved.Failed("the cluster was not checked", Advice));
+            Print(Assessment.Create(sources, [finding], []), scope, args, context);
             return;
         }
 
         var health = Assessment.Create(
+            evidence.Sources,
             evidence.Findings,
             [.. args.GetAll(Skip), .. evidence.Survey?.Settings.SilencedFindings ?? []]
         );
@@ -103,7 +102,11 @@ internal sealed class DoctorCommand : CtlCommand
         {
             var time = evidence.Now.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
             // A detail can quote a query or a command's output, which must not leave the site.
-            health = Assessment.Create(evidence.Findings.Select(finding => finding with { Detail = null }), []);
+            health = Assessment.Create(
+                evidence.Sources,
+                evidence.Findings.Select(finding => finding with { Detail = null }),
+                []
+            );
             var bundle = new SupportBundle(collector, evidence);
             await bundle.CollectAsync(
                 context.Settings,

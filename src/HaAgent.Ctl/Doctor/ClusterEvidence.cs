@@ -13,7 +13,8 @@ internal sealed record ClusterEvidence(
     ClusterSurvey? Survey,
     string? ClusterError,
     IReadOnlyList<MemberEvidence> Members,
-    IReadOnlyList<Finding> Findings
+    IReadOnlyList<Finding> Findings,
+    AnswerSources Sources
 );
 
 /// <summary>The responses of one member.</summary>

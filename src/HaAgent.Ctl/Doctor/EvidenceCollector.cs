@@ -66,7 +66,10 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
             survey,
             error,
             members,
-            [.. findings.Select(finding => context.Platform.Adapt(finding, scope))]
+            [.. findings.Select(finding => context.Platform.Adapt(finding, scope))],
+            survey is null
+                ? ClusterSources.ReadWithoutDcs(reports)
+                : ClusterSources.Read(survey with { Reports = reports })
         );
     }
 
@@ -172,7 +175,11 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
         {
             return member with
             {
-                Report = member.Report with { Findings = reply.Findings },
+                Report = member.Report with
+                {
+                    Findings = reply.Findings,
+                    Readings = reply.Readings ?? MemberReadings.None,
+                },
                 Diagnosis = reply,
                 ClockOffset = (reply.SentAt - receivedAt, reply.ReceivedAt - sentAt),
             };

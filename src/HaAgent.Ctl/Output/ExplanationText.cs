@@ -72,6 +72,8 @@ internal sealed class ExplanationText(bool useColor)
                 $"{GetTitle(answer.Question), -24}{Paint(word.PadRight(9), GetColor(answer.Severity))}",
                 answer.Reason
             );
+            AppendField("advice", answer.Advice);
+            AppendField("run", answer.Command);
         }
 
         foreach (var problem in health.Problems)
@@ -137,8 +139,7 @@ internal sealed class ExplanationText(bool useColor)
         {
             Question.Writes => "Applications can write",
             Question.Failover => "A failover would work",
-            Question.Restore => "Data can be restored",
-            _ => "Access is protected",
+            _ => "Data can be restored",
         };
 
     private string GetLabel(Severity severity, int width) =>

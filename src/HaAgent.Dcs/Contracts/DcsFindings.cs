@@ -17,7 +17,7 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
     /// <remarks>A client without a quorum may be the one that is cut off, so it reports only on itself.</remarks>
     public IEnumerable<Finding> Find(DateTimeOffset now) =>
         [
-            CheckAvailability(),
+            .. CheckAvailability() is { } fault ? [fault] : Array.Empty<Finding>(),
             .. survey.Availability == DcsAvailability.Available ? CheckServers().Concat(CheckProtection()) : [],
             .. CheckStorage(),
             .. survey.Certificates.SelectMany(certificate =>
@@ -25,7 +25,7 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
             ),
         ];
 
-    private Finding CheckAvailability() =>
+    private Finding? CheckAvailability() =>
         survey.Availability switch
         {
             DcsAvailability.Unreachable => ConnectionFailure.Report(
@@ -50,12 +50,7 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
                     command: null
                 )
                 .WithDetail(survey.Error),
-            _ => FindingCatalog.DcsNoQuorum.Ok($"{name} has a quorum") with
-            {
-                Evidence = survey.Servers.Any(server => server.IsHealthy is null)
-                    ? $"the state of a server is unknown: {survey.Error}"
-                    : null,
-            },
+            _ => null,
         };
 
     private string? DescribeFailedServers() =>

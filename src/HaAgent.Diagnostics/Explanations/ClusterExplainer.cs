@@ -50,6 +50,7 @@ public static class ClusterExplainer
             Summary = SummarizeWithoutDcs(reports),
             Forecast = "No election can be predicted. A member that cannot reach the DCS is not promoted.",
             Health = Assessment.Create(
+                ClusterSources.ReadWithoutDcs(reports),
                 ClusterFindings.FindWithoutDcs(scope, error, reports).Select(finding => platform.Adapt(finding, scope)),
                 []
             ),

@@ -4,7 +4,6 @@ using HaAgent.Model.Diagnosis;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
-using static HaAgent.Model.Findings.Quantities;
 
 namespace HaAgent.Diagnostics.Explanations;
 
@@ -13,6 +12,7 @@ public static class ClusterFindings
 {
     public static Assessment Assess(ClusterSurvey survey) =>
         Assessment.Create(
+            ClusterSources.Read(survey),
             Find(survey).Select(finding => survey.Settings.Platform.Adapt(finding, survey.Scope)),
             survey.Settings.SilencedFindings
         );
@@ -38,7 +38,7 @@ public static class ClusterFindings
             .. CheckDcsRecords(survey),
             .. CheckLeader(survey),
             .. CheckFailover(survey, failover),
-            .. EarlyTakeoverForecast.Find(survey, failover),
+            .. EarlyTakeoverForecast.Find(survey),
             .. CheckPendingRestart(survey),
             .. CheckVersions(survey),
             .. CheckOperation(survey),
@@ -62,7 +62,7 @@ public static class ClusterFindings
         var primaries = reports.Where(report => report is { State: "running", Answer.InRecovery: false }).ToList();
         var primary = primaries switch
         {
-            [var only] => FindingCatalog.NoPrimary.Ok($"{only.Name} runs as primary"),
+            [_] => null,
             [_, ..] => FindingCatalog.PrimaryWithoutLock.Critical(
                 "several members run as primary",
                 string.Join(", ", primaries.Select(report => report.Name)),
@@ -82,7 +82,7 @@ public static class ClusterFindings
         };
         return
         [
-            primary,
+            .. primary is null ? Array.Empty<Finding>() : [primary],
             FindingCatalog.DcsUnreachable.Create(
                 isOnlyFromHere ? Severity.Unknown : Severity.Critical,
                 isOnlyFromHere
@@ -204,12 +204,9 @@ public static class ClusterFindings
                 ? [Report($"the server of the leader {leader} cannot be reached")]
                 : [],
             { State: not "running" } => [Report($"the leader {leader} runs no primary")],
-            { Role: "standby_leader" } =>
-            [
-                FindingCatalog.NoPrimary.Ok($"{leader} serves reads; this standby cluster is not meant to take writes"),
-            ],
+            { Role: "standby_leader" } => [],
             { Answer.InRecovery: true } => [Report($"{leader} holds the leader lock, but runs a standby")],
-            _ => [FindingCatalog.NoPrimary.Ok($"{leader} runs as primary")],
+            _ => [],
         };
 
         Finding Report(string cause) =>
@@ -274,10 +271,10 @@ public static class ClusterFindings
                 survey.GetCommands(forecast.Name).Why()
             )
             select finding.About(forecast.Name.Value);
-        return faulty.Append(CheckSuccessor(survey, failover));
+        return faulty.Append(CheckSuccessor(survey, failover)).OfType<Finding>();
     }
 
-    private static Finding CheckSuccessor(ClusterSurvey survey, FailoverForecast failover)
+    private static Finding? CheckSuccessor(ClusterSurvey survey, FailoverForecast failover)
     {
         if (IsQuorumTheOnlyObstacle(survey, failover))
         {
@@ -314,17 +311,7 @@ public static class ClusterFindings
             );
         }
 
-        var loss = ClusterExplainer.GetBytesAtRisk(survey, successors) switch
-        {
-            _ when survey.Settings.Standby is not null => "follow the remote primary",
-            _ when failover.AreCommitsProtected => "lose no acknowledged commit",
-            { } bytes => $"could lose the latest commits (asynchronous, {FormatBytes(bytes)} behind)",
-            null => "could lose the latest commits (asynchronous)",
-        };
-        var caveat = failover.Quorum == QuorumOutcome.Unknown ? ", if the DCS keeps its quorum" : "";
-        return FindingCatalog.NoFailoverCandidate.Ok(
-            $"{string.Join(" or ", successors.Select(successor => successor.Name))} would take over and {loss}{caveat}"
-        );
+        return null;
     }
 
     private static bool IsQuorumTheOnlyObstacle(ClusterSurvey survey, FailoverForecast failover) =>

@@ -18,6 +18,9 @@ public sealed record ClusterSurvey(
     /// <summary>How long the other members' requests wait for the leader's response.</summary>
     private static readonly TimeSpan LeaderHeadStart = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>How long ago the members were polled.</summary>
+    public TimeSpan Age { get; init; }
+
     /// <summary>Collects the members' reports.</summary>
     /// <param name="fetch">Requests one member's report. It must have a timeout and return errors as reports.</param>
     /// <remarks>

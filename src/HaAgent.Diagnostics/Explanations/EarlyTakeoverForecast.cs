@@ -25,10 +25,14 @@ internal static class EarlyTakeoverForecast
             : "If the primary's host were lost, it would be replaced by an early takeover, without waiting for its lease.";
     }
 
-    public static IEnumerable<Finding> Find(ClusterSurvey survey, FailoverForecast failover)
+    public static IEnumerable<Finding> Find(ClusterSurvey survey)
     {
         var mode = survey.Settings.EarlyTakeover;
-        if (survey.Cluster.IsUnlocked || mode == EarlyTakeoverMode.Off)
+        if (
+            survey.Cluster.IsUnlocked
+            || mode is EarlyTakeoverMode.Off or EarlyTakeoverMode.Observe
+            || survey.Settings.Pause
+        )
         {
             yield break;
         }
@@ -36,21 +40,15 @@ internal static class EarlyTakeoverForecast
         // A missing synchronous standby has a finding of its own, and a new one publishes its status within moments.
         var lacksStandby = survey.Settings.Sync.Mode == SyncMode.On && GetStandbyStatuses(survey) is [];
         var isSpent = survey.Cluster.LeaderMember?.EarlyTakeover == EarlyTakeoverPolicy.SpentStatus;
-        yield return FindObstacle(survey) switch
+        if (!lacksStandby && !isSpent && FindObstacle(survey) is { } obstacle)
         {
-            null when FindFailoverObstacle(failover) is { } cause => FindingCatalog.EarlyTakeover.Ok(
-                $"there would be no early takeover, because {cause}"
-            ),
-            null => FindingCatalog.EarlyTakeover.Ok("an early takeover is ready"),
-            var obstacle when mode == EarlyTakeoverMode.Observe || lacksStandby || isSpent || survey.Settings.Pause =>
-                FindingCatalog.EarlyTakeover.Ok($"there would be no early takeover, because {obstacle}"),
-            var obstacle => FindingCatalog.EarlyTakeover.Warning(
+            yield return FindingCatalog.EarlyTakeover.Warning(
                 $"no early takeover would happen, because {obstacle}",
                 "a failover after the loss of the primary's host would wait for its lease",
                 "Remove the cause, or set haagent.early_takeover to off.",
                 survey.GetCommands(survey.Cluster.LeaderName).Why()
-            ),
-        };
+            );
+        }
     }
 
     private static string? FindFailoverObstacle(FailoverForecast failover) =>

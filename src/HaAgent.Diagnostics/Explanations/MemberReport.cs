@@ -20,6 +20,9 @@ public sealed record MemberReport(NodeName Name, PeerResponse Response)
     /// <summary>The JSON key of <see cref="Findings"/>.</summary>
     public const string FindingsKey = "findings";
 
+    /// <summary>The JSON key of <see cref="Readings"/>.</summary>
+    public const string ReadingsKey = "readings";
+
     private const int MaxTextLength = 1000;
 
     /// <summary>Why the member gave no usable response; null if it gave one.</summary>
@@ -37,6 +40,9 @@ public sealed record MemberReport(NodeName Name, PeerResponse Response)
 
     /// <summary>The results of the member's own checks; null if it has reported none that can be read.</summary>
     public IReadOnlyList<Finding>? Findings { get; init; }
+
+    /// <summary>What the member's own checks have observed.</summary>
+    public MemberReadings Readings { get; init; } = MemberReadings.None;
 
     /// <summary>Null if the member runs Patroni, or if its HA loop has not started yet.</summary>
     public LocalKnowledge? Knowledge { get; init; }
@@ -69,6 +75,8 @@ public sealed record MemberReport(NodeName Name, PeerResponse Response)
 
     /// <summary>The WAL positions and what else an election reads; null if the member reports no position.</summary>
     public PeerResponse.Answered? Answer => Response as PeerResponse.Answered;
+
+    public bool RunsPrimary => this is { State: "running", Answer.InRecovery: false };
 
     public bool BelongsTo(string scope) => Scope?.Trim('/') == scope.Trim('/');
 
@@ -112,6 +120,8 @@ public sealed record MemberReport(NodeName Name, PeerResponse Response)
             Problem = ReadText(extension, "problem"),
             Knowledge = ReadKnowledge(root.GetField(LocalKnowledge.Key)),
             Findings = JsonInput.Deserialize(root.GetField(FindingsKey).ToString(), DoctorJson.Default.FindingArray),
+            Readings = JsonInput.Deserialize(root.GetField(ReadingsKey).ToString(), DoctorJson.Default.MemberReadings)
+                ?? MemberReadings.None,
         };
     }
 

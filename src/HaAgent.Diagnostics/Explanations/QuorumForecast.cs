@@ -18,9 +18,8 @@ internal static class QuorumForecast
     public static QuorumOutcome Without(ClusterSurvey survey, NodeName lost)
     {
         var lists = survey
-            .Reports.SelectMany(report => report.Findings ?? [])
-            .Select(finding => finding.DcsVoters?.OfType<DcsVoter>().ToList() ?? [])
-            .Where(voters => voters.Count > 0)
+            .Reports.Select(report => report.Readings.DcsVoters ?? [])
+            .Where(voters => voters.Length > 0)
             .ToList();
         var readings = lists.SelectMany(voters => voters).ToLookup(voter => voter.Address, voter => voter.IsHealthy);
 

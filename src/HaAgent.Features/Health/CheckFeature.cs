@@ -8,6 +8,7 @@ using HaAgent.Hosting.Options;
 using HaAgent.Hosting.Rest.Status;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
+using HaAgent.Postgres;
 using HaAgent.Runtime.Status;
 
 namespace HaAgent.Features.Health;
@@ -27,7 +28,7 @@ internal sealed class CheckFeature : IAgentFeature
             .. HostChecks.CheckFencing(root, !FencingSchema.IsGuardEnabled.ReadOrDefault(root), deviceError),
             .. CertificateChecks.CheckConfigured(root, TimeProvider.System.GetUtcNow()),
         ];
-        check.Findings.AddRange(findings.Where(finding => finding.Severity != Severity.Ok));
+        check.Findings.AddRange(findings);
         return Task.CompletedTask;
     }
 
@@ -43,6 +44,7 @@ internal sealed class CheckFeature : IAgentFeature
             ],
             provider.GetRequiredService<AgentOptions>(),
             provider.GetRequiredService<StatusCache>(),
+            () => provider.GetRequiredService<LocalPostgresServer>().WriteProbePassedAt,
             provider.GetRequiredService<TimeProvider>()
         ));
         services.AddSingleton<FindingSource>(provider =>

@@ -25,7 +25,10 @@ internal sealed class DoctorSource(
     {
         var (startedAt, findings) = (clock.GetUtcNow(), checks.RunAllAsync());
         var (parameters, _) = await _parameters.RunAsync(queries.ReadParametersAsync);
-        return new(startedAt, startedAt, status.Cluster?.LeaderName.Value, await findings, parameters);
+        return new(startedAt, startedAt, status.Cluster?.LeaderName.Value, await findings, parameters)
+        {
+            Readings = checks.GetReadings(),
+        };
     }
 
     public async Task<SupportFile[]> ReadSupportFilesAsync()

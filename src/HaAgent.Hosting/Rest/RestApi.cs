@@ -189,7 +189,8 @@ internal sealed class RestApi : IAsyncDisposable
         var clock = _host.Clock;
         var dcs = services.GetRequiredService<IDcs>();
         var log = services.GetRequiredService<ILogStatistics>();
-        var findings = services.GetService<FindingSource>() ?? (_ => Task.FromResult<Finding[]>([]));
+        var findings = services.GetService<FindingSource>()
+            ?? (_ => Task.FromResult((Array.Empty<Finding>(), MemberReadings.None)));
         var metrics = services.GetServices<FeatureMetrics>().ToList();
         FeatureMetrics writeMetrics = (writer, status) => metrics.ForEach(write => write(writer, status));
         return new StatusEndpoints(

@@ -12,6 +12,7 @@ namespace HaAgent.Model.Diagnosis;
 )]
 [JsonSerializable(typeof(Assessment))]
 [JsonSerializable(typeof(DiagnosisReply))]
+[JsonSerializable(typeof(MemberReadings))]
 [JsonSerializable(typeof(SupportFile[]))]
 [JsonSerializable(typeof(SwitchoverBlockers))]
 public sealed partial class DoctorJson : JsonSerializerContext;

@@ -4,7 +4,7 @@ using HaAgent.Model.Values;
 
 namespace HaAgent.Model.Findings;
 
-/// <summary>One result of a check. A <see cref="FindingKind"/> creates it.</summary>
+/// <summary>A problem that a check has found. A <see cref="FindingKind"/> creates it.</summary>
 /// <param name="Id">The stable ID of its kind. A member with a newer version may report an unknown ID.</param>
 /// <param name="Cause">
 /// What is wrong, as a clause without a final period. It stays the same while the problem lasts.
@@ -25,17 +25,13 @@ public sealed record Finding(string Id, Question Question, Severity Severity, st
     [JsonIgnore]
     public string? Host { get; init; }
 
-    /// <summary>The input of the failover forecast. Only the finding that the DCS has a quorum has it.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public DcsVoter[]? DcsVoters { get; init; }
-
     /// <summary>The measured values, as a clause. They may change with each run of the check.</summary>
     public string? Evidence { get; init; }
 
     /// <summary>Text that is as confidential as the log, such as a server's message or a query.</summary>
     public string? Detail { get; init; }
 
-    /// <summary>What to do, as one or two sentences; null if the check has passed.</summary>
+    /// <summary>What to do, as one or two sentences.</summary>
     public string? Advice { get; init; }
 
     /// <summary>The <see cref="AdviceCommands">command</see> to run next; null if no command would help.</summary>
@@ -125,6 +121,7 @@ public sealed record Finding(string Id, Question Question, Severity Severity, st
 [JsonConverter(typeof(SnakeCaseEnumConverter<Severity>))]
 public enum Severity
 {
+    /// <summary>There is no finding. Only an answer or an assessment has this severity.</summary>
     Ok,
 
     /// <summary>The check could not be performed.</summary>
@@ -133,7 +130,7 @@ public enum Severity
     Critical,
 }
 
-/// <summary>The questions that an <see cref="Assessment"/> answers, in the order of their urgency.</summary>
+/// <summary>What a finding concerns, by urgency. An <see cref="Assessment"/> answers the first three.</summary>
 [JsonConverter(typeof(SnakeCaseEnumConverter<Question>))]
 public enum Question
 {
@@ -146,6 +143,6 @@ public enum Question
     /// <summary>Could the data be restored?</summary>
     Restore,
 
-    /// <summary>Is the cluster protected against strangers?</summary>
+    /// <summary>The finding concerns access to the cluster. It changes no answer.</summary>
     Security,
 }

@@ -9,13 +9,13 @@ public static class FindingCatalog
 {
     private static readonly OrderedDictionary<string, FindingKind> Kinds = [];
 
-    // What applications experience. These come first, so that the answer states what has been measured.
-    public static readonly FindingKind NoPrimary = Add("no_primary", Writes, InTable | Doubt);
+    // What applications experience.
+    public static readonly FindingKind NoPrimary = Add("no_primary", Writes, InTable);
     public static readonly FindingKind ClientLogin = Add("client_login", Writes);
     public static readonly FindingKind ClientAddressDown = Add("client_address_down", Writes);
     public static readonly FindingKind ClientAddressReplica = Add("client_address_replica", Writes);
     public static readonly FindingKind ServerLogin = Add("server_login", Writes, Indirect);
-    public static readonly FindingKind WritesStopped = Add("writes_stopped", Writes, Doubt);
+    public static readonly FindingKind WritesStopped = Add("writes_stopped", Writes);
 
     // The state of the cluster, which follows from the DCS and from the reports of all members.
     public static readonly FindingKind NoFailoverCandidate = Add("no_failover_candidate", Failover, Decisive);
@@ -143,8 +143,8 @@ public static class FindingCatalog
     public static readonly FindingKind BackupFailed = Add("backup_failed", Restore, Shared);
     public static readonly FindingKind BackupOld = Add("backup_old", Restore, Shared);
     public static readonly FindingKind RestoreTestFailed = Add("restore_test_failed", Restore, Shared);
-    public static readonly FindingKind RestoreTestOld = Add("restore_test_old", Restore, Shared | Caveat);
-    public static readonly FindingKind BackupUnusable = Add("backup_unusable", Restore, Shared | Caveat);
+    public static readonly FindingKind RestoreTestOld = Add("restore_test_old", Restore, Shared);
+    public static readonly FindingKind BackupUnusable = Add("backup_unusable", Restore, Shared);
 
     // The connections between the members.
     public static readonly FindingKind UpstreamUnreachable = Add("upstream_unreachable", Failover);

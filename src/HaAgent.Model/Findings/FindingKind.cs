@@ -5,9 +5,6 @@ public sealed record FindingKind(string Id, Question Question, FindingTraits Tra
 {
     public bool Has(FindingTraits trait) => Traits.HasFlag(trait);
 
-    /// <summary>Returns a fact that the answer to the question states. Most checks pass without a finding.</summary>
-    public Finding Ok(string fact) => new(Id, Question, Severity.Ok, fact);
-
     public Finding Unknown(string cause, string? evidence, string advice, string? command) =>
         Create(Severity.Unknown, cause, evidence, advice, command);
 
@@ -56,15 +53,9 @@ public enum FindingTraits
     /// <summary>It suggests that applications fail. If their login works all the same, it is only a warning.</summary>
     Indirect = 32,
 
-    /// <summary>Its fact limits the answer "yes", which therefore always includes it.</summary>
-    Caveat = 64,
-
     /// <summary>
     /// It concerns a role, and so the logins on all members: those of the agents if its question is
     /// <see cref="Question.Failover"/>, and otherwise those of the applications.
     /// </summary>
-    OfRole = 128,
-
-    /// <summary>The finding turns "yes" or "at risk" into "unknown", even if another finding is its cause.</summary>
-    Doubt = 256,
+    OfRole = 64,
 }

@@ -95,7 +95,8 @@ public static class JsonInput
             using var document = JsonDocument.Parse(json);
             return HasNullItem(document.RootElement) ? null : document.Deserialize(type);
         }
-        catch (Exception e) when (e is JsonException or ArgumentException or InvalidOperationException)
+        catch (Exception e)
+            when (e is JsonException or ArgumentException or InvalidOperationException or NotSupportedException)
         {
             return null;
         }

@@ -95,7 +95,7 @@ internal static class StartupDryRun
             }
         }
 
-        var findings = check.Findings.Where(finding => finding.Severity != Severity.Ok);
+        var findings = check.Findings;
         validation.Warn(findings.Select(FeatureCheck.Format).Distinct());
     }
 

@@ -243,18 +243,24 @@ public class DoctorCommandTests
 
     private static (int Code, string Body) Diagnosis(string leader = "n0")
     {
-        Finding[] findings =
-        [
-            new("archive", Question.Restore, Severity.Ok, "WAL is archived"),
-            new("api", Question.Security, Severity.Ok, "the API needs a password"),
-        ];
+        var seen = new Observation("it worked", AgeSeconds: 1, MaxAgeSeconds: 60);
         var reply = new DiagnosisReply(
             DateTimeOffset.UnixEpoch,
             DateTimeOffset.UnixEpoch,
             leader,
-            findings,
+            Findings: [],
             Parameters: null
-        );
+        )
+        {
+            Readings = new()
+            {
+                WriteProbe = seen,
+                ClientConnection = seen,
+                ClientLogin = seen,
+                RestoreTest = seen,
+                DcsVoters = [],
+            },
+        };
         return (200, JsonSerializer.Serialize(reply, DoctorJson.Default.DiagnosisReply));
     }
 

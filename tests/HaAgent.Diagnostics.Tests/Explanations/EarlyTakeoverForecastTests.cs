@@ -37,7 +37,7 @@ public class EarlyTakeoverForecastTests
     {
         var survey = Ready.WithMember("b", member => member with { EarlyTakeover = status });
 
-        var findings = EarlyTakeoverForecast.Find(survey, FailoverForecast.Predict(survey));
+        var findings = EarlyTakeoverForecast.Find(survey);
 
         Assert.Equal(isWarning, findings.Any(finding => finding.Severity == Severity.Warning));
     }

@@ -93,7 +93,7 @@ public class DoctorClientPathTests : DoctorTestBase
         node.Start();
 
         await Eventually.HoldsAsync("the address accepts connections", LongTimeout, async () =>
-            (await WaitForOnlyProblemsAsync()).Findings.Any(line =>
+            (await WaitForOnlyProblemsAsync()).Problems.Any(line =>
                 line.StartsWith("ok floating_ip_not_listening", StringComparison.Ordinal)
             )
         );

@@ -72,7 +72,6 @@ public class DoctorFaultTests : DoctorTestBase
             "warning peer_unreachable a: the REST API of c cannot be reached: the connection is refused",
             @"critical primary_without_lock \*: several members run as primary .a, b"
         );
-        Assert.DoesNotContain(result.Findings, line => line.Split(' ') is ["ok", _, "c:", ..]);
     }
 
     private static async Task FillDiskAsync(TestNode node, long freeBytes)

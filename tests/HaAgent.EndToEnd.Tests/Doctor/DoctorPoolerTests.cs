@@ -170,7 +170,7 @@ public class DoctorPoolerTests : DoctorTestBase
         WaitForAsync(report =>
         {
             var problems = report.Problems.Where(IsAboutPooler).ToList();
-            return report.Findings.Any(IsAboutPooler) && problems.Count == patterns.Length
+            return problems.Count == patterns.Length
                 ? patterns.Where(pattern => !problems.Exists(line => Regex.IsMatch(line, pattern)))
                 : patterns.DefaultIfEmpty("no problem");
         });

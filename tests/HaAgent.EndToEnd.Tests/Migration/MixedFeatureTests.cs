@@ -109,13 +109,12 @@ public abstract class MixedFeatureTests(PatroniRelease release) : MixedClusterTe
 
     private async Task RunDoctorBesidePatroniAsync(TestNode patroni, TestNode haAgent)
     {
-        var findings = DoctorResult.Parse(await Cluster.Ctl.RunAsync(["doctor", "-f", "json"])).Findings;
+        var findings = DoctorResult.Parse(await Cluster.Ctl.RunAsync(["doctor", "-f", "json"])).Problems;
 
         Assert.Contains(
             $"unknown not_checked {patroni.Name}: the member runs Patroni, so only its status is checked",
             findings
         );
-        Assert.Contains($"ok dcs_no_quorum {haAgent.Name}", findings.Select(line => line.Split(':')[0]));
         Assert.DoesNotContain(findings, line => line.Contains("_unreachable", StringComparison.Ordinal));
     }
 }

@@ -1,3 +1,5 @@
+using System.Text.Json;
+using HaAgent.Model.Diagnosis;
 using HaAgent.Model.Findings;
 using static HaAgent.Model.Findings.FindingCatalog;
 
@@ -5,26 +7,72 @@ namespace HaAgent.Model.Tests.Findings;
 
 public class AssessmentTests
 {
-    [Fact]
-    public void RestoreIsUnknown_WhenNothingWasMeasured()
-    {
-        var assessment = Assessment.Create([BackupMissing.Ok("base backups are not checked")], []);
+    private static readonly Observation Seen = new("it worked", AgeSeconds: 2, MaxAgeSeconds: 10);
+    private static readonly AnswerSources AllSeen = new(Seen, Seen, Seen);
 
-        var answer = assessment.Answers.Single(answer => answer.Question == Question.Restore);
-        Assert.Equal(AnswerKind.Unknown, answer.Answer);
+    [Fact]
+    public void YesStatesItsAge()
+    {
+        var health = Assess();
+
+        Assert.Equal(
+            [Question.Writes, Question.Failover, Question.Restore],
+            health.Answers.Select(answer => answer.Question)
+        );
+        Assert.All(health.Answers, answer =>
+            Assert.Equal((AnswerKind.Yes, "it worked (2 s ago)", 2), (answer.Answer, answer.Reason, answer.AgeSeconds))
+        );
+        Assert.Equal(Severity.Ok, health.Status);
+    }
+
+    [Theory]
+    [InlineData(10.1)]
+    [InlineData(-1)]
+    [InlineData(double.NaN)]
+    public void StaleObservationIsAnAlarm(double age)
+    {
+        var health = Assessment.Create(AllSeen with { Restore = Seen with { AgeSeconds = age } }, [], []);
+
+        Assert.Equal((AnswerKind.Unknown, Severity.Unknown), (health.Answers[2].Answer, health.Status));
+    }
+
+    [Theory]
+    [InlineData(true, Severity.Unknown)]
+    [InlineData(false, Severity.Ok)]
+    public void UnknownIsAnAlarm_OnlyIfTheSourceIsConfigured(bool isAlarm, Severity expected)
+    {
+        var health = Assessment.Create(
+            AllSeen with
+            {
+                Restore = new NotObserved("why", "How.", "run", isAlarm),
+            },
+            [],
+            []
+        );
+
+        var answer = health.Answers[2];
+        Assert.Equal(
+            (AnswerKind.Unknown, "why", "How.", "run"),
+            (answer.Answer, answer.Reason, answer.Advice, answer.Command)
+        );
+        Assert.Equal(expected, health.Status);
     }
 
     [Fact]
-    public void WritesAreUnknown_WhenALoginWorksButNoPrimaryIsKnown()
+    public void AnAnswerCannotBeDeserialized()
     {
-        Finding[] findings =
-        [
-            ServerLogin.Ok("a new local login succeeds"),
-            DcsUnreachable.Critical("the DCS is down", "advice", command: null),
-            NoPrimary.Unknown("no primary is known", "advice", command: null),
-        ];
+        var json = JsonSerializer.Serialize(Assess(), DoctorJson.Default.Assessment);
 
-        Assert.Equal(AnswerKind.Unknown, Assessment.Create(findings, []).Answers[(int)Question.Writes].Answer);
+        Assert.Throws<NotSupportedException>(() => JsonSerializer.Deserialize(json, DoctorJson.Default.Assessment));
+    }
+
+    [Fact]
+    public void AnOpenApiChangesNoAnswer()
+    {
+        var health = Assess(Warn(ApiOpen, "a"));
+
+        Assert.All(health.Answers, answer => Assert.Equal(AnswerKind.Yes, answer.Answer));
+        Assert.Equal(Severity.Warning, health.Status);
     }
 
     [Fact]
@@ -67,8 +115,7 @@ public class AssessmentTests
                 IsPast = true,
             },
             Warn(ArchiveLag, "a"),
-            Warn(SingleMember, "a"),
-            NoPrimary.Ok("a runs")
+            Warn(SingleMember, "a")
         );
 
         Assert.Equal(["archive_lag a", "server_crashed a", "single_member a"], ListGroups(health));
@@ -79,7 +126,6 @@ public class AssessmentTests
     public void AnswersInOneShortSentence()
     {
         var health = Assess(
-            NoPrimary.Ok("a runs"),
             Warn(DiskSpace, "a"),
             Warn(DiskSpace, "b"),
             Warn(DiskInodes, "a"),
@@ -89,8 +135,8 @@ public class AssessmentTests
             }
         );
 
-        Assert.Equal("a runs, but cause [a, b]", health.Answers[0].Reason);
-        Assert.InRange(health.Answers[1].Reason.Length, 100, 125);
+        Assert.Equal("it worked (2 s ago), but cause [a, b]", health.Answers[0].Reason);
+        Assert.InRange(health.Answers[1].Reason.Length, 120, 150);
     }
 
     [Theory]
@@ -106,25 +152,25 @@ public class AssessmentTests
     public void KeepsTheSymptoms_WhenTheirCauseIsSilenced() =>
         Assert.Equal(
             ["not_streaming b"],
-            ListGroups(Assessment.Create([Warn(ReplayPaused, "b"), Warn(NotStreaming, "b")], [ReplayPaused.Id]))
+            ListGroups(
+                Assessment.Create(AllSeen, [Warn(ReplayPaused, "b"), Warn(NotStreaming, "b")], [ReplayPaused.Id])
+            )
         );
 
     [Theory]
-    [InlineData("no_failover_candidate", Severity.Ok, AnswerKind.Yes)]
-    [InlineData("no_failover_candidate", Severity.Unknown, AnswerKind.Unknown)]
-    [InlineData("no_failover_candidate", Severity.Critical, AnswerKind.No)]
-    [InlineData("clock_skew", Severity.Critical, AnswerKind.AtRisk)]
-    [InlineData("paused", Severity.Warning, AnswerKind.No)]
-    [InlineData("from_a_newer_version", Severity.Warning, AnswerKind.AtRisk)]
-    public void AnswersOnlyTheQuestionThatWasExamined(string id, Severity severity, AnswerKind expected)
+    [InlineData("not_checked", Severity.Unknown, AnswerKind.AtRisk, AnswerKind.Unknown)]
+    [InlineData("no_failover_candidate", Severity.Critical, AnswerKind.No, AnswerKind.No)]
+    [InlineData("clock_skew", Severity.Critical, AnswerKind.AtRisk, AnswerKind.Unknown)]
+    [InlineData("paused", Severity.Warning, AnswerKind.No, AnswerKind.No)]
+    [InlineData("from_a_newer_version", Severity.Warning, AnswerKind.AtRisk, AnswerKind.Unknown)]
+    public void AFindingChangesOnlyItsOwnAnswer(string id, Severity severity, AnswerKind ifSeen, AnswerKind otherwise)
     {
-        var health = Assess(new Finding(id, Question.Failover, severity, "cause"));
+        var finding = new Finding(id, Question.Failover, severity, "cause");
+        var unseen = AllSeen with { Failover = NotObserved.NotConfigured("why", "How.") };
 
-        Assert.Equal(
-            [AnswerKind.Unknown, expected, AnswerKind.Unknown, AnswerKind.Unknown],
-            health.Answers.Select(answer => answer.Answer)
-        );
-        Assert.NotEqual(Severity.Ok, health.Status);
+        Assert.Equal([AnswerKind.Yes, ifSeen, AnswerKind.Yes], Assess(finding).Answers.Select(answer => answer.Answer));
+        Assert.Equal(otherwise, Assessment.Create(unseen, [finding], []).Answers[1].Answer);
+        Assert.Equal(severity, Assess(finding).Status);
     }
 
     [Fact]
@@ -134,7 +180,7 @@ public class AssessmentTests
             Assess(Warn(ServerDown, "\u001b[2J") with { Detail = "password=hunter2 \u001b[2J" }).Problems[0].Summary
         );
 
-    private static Assessment Assess(params Finding[] findings) => Assessment.Create(findings, []);
+    private static Assessment Assess(params Finding[] findings) => Assessment.Create(AllSeen, findings, []);
 
     private static Finding Warn(FindingKind kind, string member) =>
         kind.Warning("cause", null, "", "") with

@@ -22,9 +22,6 @@ public sealed record DoctorResult(int ExitCode, JsonNode Report)
                 .Select(Format),
         ];
 
-    /// <summary>The <see cref="Problems"/>, followed by the findings that are OK.</summary>
-    public IReadOnlyList<string> Findings => [.. Problems, .. GetItems(Report, "passed").Select(Format)];
-
     /// <summary>The finding in the first line of the text; null if there is no problem.</summary>
     public JsonNode? FirstCause => Groups.SelectMany(GetFindings).FirstOrDefault();
 
@@ -41,6 +38,9 @@ public sealed record DoctorResult(int ExitCode, JsonNode Report)
     public string GetAnswer(string question) =>
         $"{GetItems(Report, "answers").Single(answer => (string?)answer["question"] == question)["answer"]}";
 
+    public string GetReason(string question) =>
+        $"{GetItems(Report, "answers").Single(answer => (string?)answer["question"] == question)["reason"]}";
+
     /// <summary>Returns the command of each cause and symptom.</summary>
     public IEnumerable<string> GetCommands() =>
         Groups.SelectMany(GetFindings).Select(GetCommand).Where(command => command.Length > 0);
@@ -53,7 +53,14 @@ public sealed record DoctorResult(int ExitCode, JsonNode Report)
     private static string GetCommand(JsonNode finding) =>
         Regex.Replace($"{finding["command"]}", @"^haagentctl -c ('[^']*'|\S+)", "haagentctl");
 
-    public override string ToString() => string.Join('\n', Findings);
+    public override string ToString() =>
+        string.Join(
+            '\n',
+            Problems.Concat(
+                GetItems(Report, "answers")
+                    .Select(answer => $"{answer["question"]}: {answer["answer"]}: {answer["reason"]}")
+            )
+        );
 
     private static IEnumerable<JsonNode> GetItems(JsonNode parent, string key) =>
         parent[key]!.AsArray().OfType<JsonNode>();

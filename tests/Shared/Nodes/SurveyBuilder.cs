@@ -89,8 +89,12 @@ internal static class SurveyBuilder
                         text[0] == '?' ? null : [text[..1]]
                     )
             );
-        var finding = FindingCatalog.DcsNoQuorum.Ok("etcd has a quorum") with { DcsVoters = [.. servers] };
-        return survey.WithReport(reporter, report => report with { Findings = [finding] });
+        return survey.WithReport(reporter, report =>
+            report with
+            {
+                Readings = report.Readings with { DcsVoters = [.. servers] },
+            }
+        );
     }
 
     public static ClusterSurvey Down(this ClusterSurvey survey, string name) =>

@@ -20,11 +20,24 @@ internal sealed class ClientAddressChecks(TimeProvider clock)
     /// <summary>A proxy may alternate between its servers, so a single address gets several logins.</summary>
     private const int MinLogins = 3;
 
+    private static readonly TimeSpan MaxConnectionAge = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxLoginAge = TimeSpan.FromSeconds(80);
+
+    private static readonly NotObserved NoAddress = NotObserved.NotConfigured(
+        "the primary passes its write probe, but the addresses of the applications are not known",
+        "Set haagent.client_addresses to the addresses at which the applications connect."
+    );
+
+    private static readonly NotObserved NoCredentials = NotObserved.NotConfigured(
+        "no login was tried",
+        "Set haagent.client_authentication."
+    );
+
     public NodeCheck[] All =>
         [
             new("the addresses of the applications", Question.Writes, CheckSchedule.Continuous, ProbeAllAsync)
             {
-                AppliesTo = check => check.IsServing && GetAddresses(check).Length > 0,
+                AppliesTo = check => check.IsServing,
                 MayBlock = false,
             },
             new("the login of the applications", Question.Writes, CheckSchedule.Login, LogInToAllAsync)
@@ -39,21 +52,30 @@ internal sealed class ClientAddressChecks(TimeProvider clock)
             },
         ];
 
-    private async Task<IEnumerable<Finding>> ProbeAllAsync(CheckContext check) =>
-        Judge(
-            await Task.WhenAll(GetAddresses(check).Select(ProbeAsync)),
-            FindingCatalog.ClientAddressDown,
-            "connections succeed"
-        );
+    private async Task<CheckResult> ProbeAllAsync(CheckContext check)
+    {
+        var addresses = GetAddresses(check);
+        var results = await Task.WhenAll(addresses.Select(ProbeAsync));
+        var (findings, reading) = Judge(addresses, results, "a connection", MaxConnectionAge);
+        var readings = new MemberReadings
+        {
+            ClientConnection = addresses.Length == 0 ? NoAddress : reading,
+            ClientLogin = check.Options.Features.Find<ClientLogin>() is null ? NoCredentials : null,
+        };
+        return new(findings, readings);
+    }
 
-    private async Task<IEnumerable<Finding>> LogInToAllAsync(CheckContext check)
+    private async Task<CheckResult> LogInToAllAsync(CheckContext check)
     {
         var (addresses, login) = (GetAddresses(check), check.Options.Features.Find<ClientLogin>()!);
         var results = await Task.WhenAll(addresses.Select(LogInAsync));
+        var (findings, reading) = Judge(addresses, results, "the applications' login", MaxLoginAge);
 
         // The other check reports the addresses that are down.
-        return Judge(results, FindingCatalog.ClientLogin, "the applications' login succeeds")
-            .Where(finding => finding.Kind != FindingCatalog.ClientAddressDown);
+        return new(
+            findings.Where(finding => finding.Kind != FindingCatalog.ClientAddressDown),
+            new() { ClientLogin = reading }
+        );
 
         // The probe runs at the same time, because both timeouts together would exceed that of a check.
         async Task<Finding?> LogInAsync(SqlAddress address)
@@ -65,18 +87,27 @@ internal sealed class ClientAddressChecks(TimeProvider clock)
         }
     }
 
-    /// <summary>If a client would succeed, returns that fact, and the faults as warnings.</summary>
+    /// <summary>If a client would succeed, returns that observation, and the faults as warnings.</summary>
     /// <param name="results">The fault of each address, or null if it works.</param>
-    internal static IEnumerable<Finding> Judge(Finding?[] results, FindingKind kind, string success)
+    /// <param name="attempt">What was tried, such as <c>a connection</c>.</param>
+    internal static (IEnumerable<Finding> Findings, SourceReading Reading) Judge(
+        SqlAddress[] addresses,
+        Finding?[] results,
+        string attempt,
+        TimeSpan maxAge
+    )
     {
         var faults = results.OfType<Finding>().ToList();
         if (results.SkipWhile(IsSkippedByClients).ToList() is not [null, ..])
         {
-            return faults;
+            return (faults, NotObserved.Failed($"{attempt} has failed", "Check haagent.client_addresses."));
         }
 
-        var count = results.Length > 1 ? $" at {results.Length - faults.Count} of {results.Length} addresses" : "";
-        return faults.Select(fault => fault.AtMostWarning()).Append(kind.Ok(success + count));
+        var place = addresses is [var only]
+            ? $"{only}"
+            : $"{results.Length - faults.Count} of {results.Length} addresses";
+        var observation = Observation.Create($"{attempt} succeeded at {place}", TimeSpan.Zero, maxAge);
+        return (faults.Select(fault => fault.AtMostWarning()), observation);
 
         static bool IsSkippedByClients(Finding? fault) =>
             fault?.Kind == FindingCatalog.ClientAddressDown && fault.Evidence != ClientProbe.Closed;

@@ -19,7 +19,7 @@ internal static class DcsChecks
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(6);
 
-    public static async Task<IEnumerable<Finding>> RunAsync(CheckContext context, TimeProvider clock)
+    public static async Task<CheckResult> RunAsync(CheckContext context, TimeProvider clock)
     {
         await using var dcs = context.Options.Dcs.OpenForOperator(clock);
         var survey = dcs.SurveyAsync(CancellationToken.None);
@@ -28,21 +28,15 @@ internal static class DcsChecks
         var latency = await MeasureFastestReadAsync(dcs, margin * WarningFraction, clock);
         var findings = new DcsFindings(dcs.Name, await survey).Find(clock.GetUtcNow());
         var voters = await (await placement).LocateAsync((await survey).Servers, Instant.Now(clock));
-        findings = findings.Select(finding =>
-            finding.Kind == FindingCatalog.DcsNoQuorum && !finding.IsFault
-                ? finding with
-                {
-                    DcsVoters = voters,
-                }
-                : finding
-        );
+        var isAvailable = (await survey).Availability == DcsAvailability.Available;
+        var readings = new MemberReadings { DcsVoters = isAvailable ? voters : null };
         if (latency is not { } seconds)
         {
-            return findings;
+            return new(findings, readings);
         }
 
         // A read proves that there is a quorum, even if the survey has timed out.
-        findings = findings.Where(finding => !finding.IsFault || finding.Kind != FindingCatalog.DcsNoQuorum);
+        findings = findings.Where(finding => finding.Kind != FindingCatalog.DcsNoQuorum);
         var slow = FindingCatalog.DcsLatency.Create(
             seconds > margin * CriticalFraction ? Severity.Critical : Severity.Warning,
             $"{dcs.Name} responds slowly",
@@ -50,7 +44,7 @@ internal static class DcsChecks
             $"Check the network, and the disks and the load of {dcs.Name}, or raise ttl.",
             (await survey).Command
         );
-        return seconds > margin * WarningFraction ? findings.Append(slow) : findings;
+        return new(seconds > margin * WarningFraction ? findings.Append(slow) : findings, readings);
     }
 
     /// <summary>Reports a <c>retry_timeout</c> that does not fit into the time that the DCS guarantees.</summary>

@@ -21,17 +21,18 @@ internal static class HostChecks
     {
         if (LoopbackHost.Matches(api.ListenHost))
         {
-            yield return FindingCatalog.ApiOpen.Ok("the REST API listens only on loopback");
             yield break;
         }
 
-        yield return api.IsProtected
-            ? FindingCatalog.ApiOpen.Ok("the REST API restricts changes")
-            : FindingCatalog.ApiOpen.Warning(
+        if (!api.IsProtected)
+        {
+            yield return FindingCatalog.ApiOpen.Warning(
                 "any client of the REST API can switch over, restart or reconfigure the cluster",
                 "Set restapi.authentication, restapi.verify_client or restapi.allowlist, and reload the member.",
                 commands.Reload()
             );
+        }
+
         if (api.Tls is null)
         {
             yield return FindingCatalog.ApiNoTls.Warning(

@@ -71,11 +71,8 @@ internal sealed class ServerChecks(ServerClient postgres)
         return _log.ErrorCount;
     }
 
-    /// <remarks>On a replica, only a failed login is reported.</remarks>
     private async Task<IEnumerable<Finding>> LogInAsync(CheckContext context) =>
-        await new LoginProbe(postgres).CheckLocalAsync() is { } finding && (context.IsLeader || finding.IsFault)
-            ? [finding.ForRole(context.IsLeader)]
-            : [];
+        await new LoginProbe(postgres).CheckLocalAsync() is { } finding ? [finding.ForRole(context.IsLeader)] : [];
 
     private Task<IEnumerable<Finding>> CheckActivityAsync(CheckContext context)
     {

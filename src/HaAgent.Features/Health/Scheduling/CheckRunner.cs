@@ -11,15 +11,20 @@ using HaAgent.Runtime.Status;
 namespace HaAgent.Features.Health.Scheduling;
 
 /// <summary>Runs this member's checks, apart from the HA loop. See docs/adr/0085-measure-outcomes.md.</summary>
+/// <param name="getWriteProbePassedAt">Returns when the write probe last passed; null if it fails.</param>
 internal sealed class CheckRunner(
     IEnumerable<NodeCheck> checks,
     AgentOptions startupOptions,
     StatusCache statuses,
+    Func<Instant?> getWriteProbePassedAt,
     TimeProvider clock
 ) : IReloadable
 {
     /// <summary>Well below the two seconds that a client waits for a member's report.</summary>
     private static readonly TimeSpan MaxReportDelay = TimeSpan.FromMilliseconds(400);
+
+    /// <summary>The leader starts a round of the write probe at least every three seconds.</summary>
+    private static readonly TimeSpan MaxWriteProbeAge = TimeSpan.FromSeconds(15);
 
     private readonly List<ScheduledCheck> _checks = [.. checks.Select(check => new ScheduledCheck(check, clock))];
     private readonly ServingLeader _leader = new(statuses, clock);
@@ -81,7 +86,7 @@ internal sealed class CheckRunner(
 
     /// <summary>Returns the findings without their confidential details, within a fraction of a second.</summary>
     /// <param name="refreshes">Whether to run the checks whose results are too old for a person.</param>
-    public async Task<Finding[]> GetPublicFindingsAsync(bool refreshes)
+    public async Task<(Finding[] Findings, MemberReadings Readings)> GetPublicFindingsAsync(bool refreshes)
     {
         if (refreshes)
         {
@@ -91,14 +96,23 @@ internal sealed class CheckRunner(
         }
 
         // A DCS server that drops packets delays the very check that would report it, so the last result may be old.
-        var now = Instant.Now(clock);
-        return
-        [
-            .. from finding in GetFindings()
-            let voters = refreshes ? finding.DcsVoters?.Select(voter => voter.AsOf(now)).ToArray() : finding.DcsVoters
-            select (finding with { Detail = null, DcsVoters = voters }).ToPrintable(),
-        ];
+        var readings = GetReadings();
+        if (refreshes)
+        {
+            var now = Instant.Now(clock);
+            readings = readings with { DcsVoters = readings.DcsVoters?.Select(voter => voter.AsOf(now)).ToArray() };
+        }
+
+        return ([.. GetFindings().Select(finding => (finding with { Detail = null }).ToPrintable())], readings);
     }
+
+    /// <summary>Returns what the last runs have observed, with its present age.</summary>
+    public MemberReadings GetReadings() =>
+        CreateContext() is { } context
+            ? _checks.Aggregate(new MemberReadings { WriteProbe = ReadWriteProbe(context) }, (all, check) =>
+                all.Merge(check.GetReadings(context))
+            )
+            : MemberReadings.None;
 
     /// <summary>Runs every check now, and returns the findings with their confidential details.</summary>
     public Task<Finding[]> RunAllAsync() => RunNowAsync(_checks);
@@ -128,9 +142,7 @@ internal sealed class CheckRunner(
         }
 
         var findings = node.Findings.Concat(_checks.SelectMany(check => check.GetFindings(context))).ToList();
-        var canClientsWrite = findings.Exists(finding =>
-            finding.Kind == FindingCatalog.ClientLogin && finding.Severity == Severity.Ok
-        );
+        var canClientsWrite = GetReadings().ClientLogin is Observation { IsCurrent: true };
         if (canClientsWrite)
         {
             // The applications can log in, so only an error of a statement still leaves a doubt.
@@ -176,6 +188,17 @@ internal sealed class CheckRunner(
             .. context.Faults.Select(finding => finding.Id),
         ];
         return string.Join(' ', parts);
+    }
+
+    private SourceReading ReadWriteProbe(CheckContext context)
+    {
+        var name = context.Status.Name;
+        return getWriteProbePassedAt() is { } time
+            ? Observation.Create($"{name} passed its write probe", Instant.Now(clock) - time, MaxWriteProbeAge)
+            : NotObserved.Failed(
+                $"{name} has not passed its write probe",
+                "If this lasts, look for errors in its log."
+            );
     }
 
     private Task RunDueAsync(CheckContext context, bool isRead)

@@ -15,9 +15,21 @@ internal sealed record NodeCheck(
     string Subject,
     Question Question,
     CheckSchedule Schedule,
-    Func<CheckContext, Task<IEnumerable<Finding>>> RunAsync
+    Func<CheckContext, Task<CheckResult>> RunAsync
 )
 {
+    /// <summary>Creates a check that is not the source of an answer.</summary>
+    public NodeCheck(
+        string subject,
+        Question question,
+        CheckSchedule schedule,
+        Func<CheckContext, Task<IEnumerable<Finding>>> findAsync
+    )
+        : this(subject, question, schedule, async context => new CheckResult(
+            await findAsync(context),
+            MemberReadings.None
+        )) { }
+
     /// <summary>Whether there is anything to check, for example because the feature is configured.</summary>
     public Func<CheckContext, bool> AppliesTo { get; init; } = _ => true;
 
@@ -29,6 +41,10 @@ internal sealed record NodeCheck(
     /// <summary>Whether the check finds faults with which PostgreSQL would not start. A rollout runs it.</summary>
     public bool FindsStartFaults { get; init; }
 }
+
+/// <summary>The result of one run of a <see cref="NodeCheck"/>.</summary>
+/// <param name="Readings">With their ages at the start of the run. The runner adds the time since then.</param>
+internal sealed record CheckResult(IEnumerable<Finding> Findings, MemberReadings Readings);
 
 /// <summary>How old the result of a check may be. <c>haagentctl doctor</c> runs every check regardless.</summary>
 /// <param name="AtRest">While nothing changes and the check finds no fault.</param>

@@ -11,7 +11,7 @@ internal static class RedundantRoutes
     /// </summary>
     public static IEnumerable<Finding> Judge(IReadOnlyList<(IEnumerable<Finding> Findings, bool HasClients)> routes)
     {
-        var isAnyWorking = routes.Any(route => route.Findings.Any(finding => finding.Severity == Severity.Ok));
+        var isAnyWorking = routes.Any(route => !route.Findings.Any(finding => finding.IsFault));
         return from route in routes
             from finding in route.Findings
             select isAnyWorking && !route.HasClients ? finding.AtMostWarning() : finding;

@@ -11,11 +11,15 @@ internal sealed class ScheduledCheck(NodeCheck check, TimeProvider clock)
     /// </summary>
     private static readonly TimeSpan ConfirmationInterval = TimeSpan.FromSeconds(5);
 
+    /// <summary>How much older than its schedule allows a result may be: one round of checks, and one run.</summary>
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(25);
+
     private readonly Lock _lock = new();
-    private readonly BlockingProbe<Finding[]> _probe = new(clock, check.MayBlock);
+    private readonly BlockingProbe<CheckResult> _probe = new(clock, check.MayBlock);
     private Task _run = Task.CompletedTask;
     private (Instant At, string Situation)? _lastStart;
     private volatile Finding[]? _findings;
+    private volatile TimedReadings? _readings;
 
     private volatile bool _hasNewFault;
 
@@ -27,6 +31,18 @@ internal sealed class ScheduledCheck(NodeCheck check, TimeProvider clock)
 
     public IEnumerable<Finding> GetFindings(CheckContext context) =>
         check.AppliesTo(context) ? _findings ?? [ReportGap(context, "its first run has not finished")] : [];
+
+    /// <summary>Returns what the last run has observed, with its present age; nothing if the next is overdue.</summary>
+    public MemberReadings GetReadings(CheckContext context)
+    {
+        if (!check.AppliesTo(context) || _readings is not { } last)
+        {
+            return MemberReadings.None;
+        }
+
+        var age = Instant.Now(clock) - last.At;
+        return age > Schedule.AtRest + MaxDelay ? MemberReadings.None : last.Readings.AgedBy(age);
+    }
 
     /// <summary>Starts the check if it is due. Returns the run that is in progress, which never throws.</summary>
     /// <param name="situation">A text that changes whenever the last findings may have become outdated.</param>
@@ -65,6 +81,7 @@ internal sealed class ScheduledCheck(NodeCheck check, TimeProvider clock)
                 // The last findings will be outdated when the check applies again, as after two switchovers.
                 _lastStart = null;
                 _findings = null;
+                _readings = null;
             }
             else if (_run.IsCompleted)
             {
@@ -78,7 +95,15 @@ internal sealed class ScheduledCheck(NodeCheck check, TimeProvider clock)
 
     private async Task RunAsync(CheckContext context)
     {
-        var (findings, error) = await _probe.RunAsync(async () => [.. await check.RunAsync(context)]);
+        var startedAt = Instant.Now(clock);
+        var (result, error) = await _probe.RunAsync(async () =>
+        {
+            // A lazy sequence may block or throw, too.
+            var lazy = await check.RunAsync(context);
+            return lazy with { Findings = [.. lazy.Findings] };
+        });
+        var findings = result?.Findings.ToArray();
+        _readings = result is null ? null : new(result.Readings, startedAt);
         var known = (_findings ?? []).Select(finding => finding.Key).ToList();
         _hasNewFault = findings?.Any(finding => finding.IsFault && !known.Contains(finding.Key)) == true;
         _findings = findings ?? [ReportGap(context, "the check has failed or hangs").WithDetail(error)];
@@ -94,4 +119,6 @@ internal sealed class ScheduledCheck(NodeCheck check, TimeProvider clock)
         {
             Question = check.Question == Question.Writes && !context.IsLeader ? Question.Failover : check.Question,
         };
+
+    private sealed record TimedReadings(MemberReadings Readings, Instant At);
 }

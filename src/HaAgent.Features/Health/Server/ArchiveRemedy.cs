@@ -50,7 +50,7 @@ internal sealed partial class ArchiveRemedy
     private Finding Advise(Finding finding, object?[] row, CheckedMember member)
     {
         var isBroken = finding.Kind == FindingCatalog.ArchiveFailing || finding.Kind == FindingCatalog.ArchiveOff;
-        if (!isBroken || finding.Severity == Severity.Ok || row[0] is false)
+        if (!isBroken || row[0] is false)
         {
             return finding;
         }

@@ -34,13 +34,13 @@ public sealed class LoginProbe
     /// <summary>
     /// Opens a new session on the local server, because open sessions do not notice that logins fail.
     /// </summary>
-    /// <returns>The finding as it applies to a leader; null while the server is starting or stopping.</returns>
+    /// <returns>The fault as it applies to a leader; null if there is none, or the server is starting or stopping.</returns>
     public async Task<Finding?> CheckLocalAsync()
     {
         try
         {
             await LogInLocallyAsync(_context, Timeout, CancellationToken.None);
-            return FindingCatalog.ServerLogin.Ok("a new local login succeeds");
+            return null;
         }
         catch (PostgresException e)
             when (e.SqlState is PostgresErrorCodes.CannotConnectNow or PostgresErrorCodes.AdminShutdown)

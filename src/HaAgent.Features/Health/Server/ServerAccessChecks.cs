@@ -58,11 +58,11 @@ internal static class ServerAccessChecks
                 : null
     );
 
-    private static Finding CheckAuthentication(ServerAccess access, CheckedMember member)
+    private static Finding? CheckAuthentication(ServerAccess access, CheckedMember member)
     {
         if (access.IsOnlyOnLoopback && !member.HasProxies)
         {
-            return FindingCatalog.HbaTrust.Ok("PostgreSQL listens only on loopback");
+            return null;
         }
 
         if (access.RemoteTrustRules is { } remoteRules)
@@ -96,8 +96,7 @@ internal static class ServerAccessChecks
                 .WithDetail($"trust in {localRules}");
         }
 
-        var limit = member.HasProxies ? ", but cannot filter addresses behind a proxy" : "";
-        return FindingCatalog.HbaTrust.Ok($"PostgreSQL authenticates clients{limit}");
+        return null;
     }
 
     private static Finding ReportNoTls(CheckedMember member) =>

@@ -47,7 +47,6 @@ public sealed class ServerChecker
     private static readonly SqlCheck[] OfFiles =
     [
         StorageChecks.Checksums,
-        SettingChecks.UnreadLog,
         SettingChecks.RiskyValues,
         SettingChecks.Overrides,
         SettingChecks.PendingRestart,

@@ -68,16 +68,6 @@ internal static class SettingChecks
         (row, member) => JudgeReadOnlyDefault($"{row[0]}", $"{row[1]}", affectsAll: row[2] is true, member)
     );
 
-    public static readonly SqlCheck UnreadLog = new(
-        FindingCatalog.QueriesFailing,
-        """
-        SELECT name FROM pg_settings
-         WHERE (name = 'log_destination' AND setting !~* 'stderr|csvlog|jsonlog')
-            OR (name = 'lc_messages' AND setting !~ '^(C|POSIX|en|$)')
-        """,
-        (row, _) => FindingCatalog.QueriesFailing.Ok($"the errors of clients are not checked, because of {row[0]}")
-    );
-
     public static readonly SqlCheck LocalSubscriptions = SqlCheck.FromRows(
         FindingCatalog.LocalSubscription,
         "The command lets the subscription wait for the synchronous standbys, so it applies changes more slowly.",

@@ -136,7 +136,7 @@ internal static partial class StorageChecks
         member switch
         {
             { IsLeader: false } or { Configuration.IsArchivingSuspended: true } => null,
-            _ when hasReceiver => FindingCatalog.ArchiveOff.Ok("WAL is streamed to pg_receivewal"),
+            _ when hasReceiver => null,
             { IsInStandbyCluster: true } => FindingCatalog.ArchiveOnSource.Warning(
                 "this standby cluster archives no WAL, so a restore depends on the archive of its source",
                 "Check the source's archive and silence this finding, or archive here with archive_mode = always.",
@@ -157,19 +157,11 @@ internal static partial class StorageChecks
             yield break;
         }
 
-        if (seconds == 0)
-        {
-            yield return FindingCatalog.ArchiveFailing.Ok("the archive has all commits");
-            yield break;
-        }
-
-        var age = FormatSeconds(Math.Max(1, Math.Ceiling(seconds)));
-        yield return FindingCatalog.ArchiveFailing.Ok($"the commits of the last {age} are not archived yet");
         if (seconds > MaxArchiveDelaySeconds && !isDelayLimited)
         {
             yield return FindingCatalog.ArchiveTimeoutOff.Warning(
                 "archive_timeout is 0, so commits wait for a full WAL file",
-                $"the oldest commit that is not archived is {age} old",
+                $"the oldest commit that is not archived is {FormatSeconds(seconds)} old",
                 "Set archive_timeout to the longest period of commits that a restore may lose.",
                 member.Commands.SetParameter("archive_timeout", "60s")
             );

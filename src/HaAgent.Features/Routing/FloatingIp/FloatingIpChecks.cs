@@ -36,14 +36,12 @@ internal static class FloatingIpChecks
         );
 
     /// <summary>Connects to an address that this host holds. A server must respond on one of the ports.</summary>
-    public static async Task<Finding> ProbeAsync(IPAddress address, IEnumerable<int> ports, TimeProvider clock)
+    public static async Task<Finding?> ProbeAsync(IPAddress address, IEnumerable<int> ports, TimeProvider clock)
     {
         var errors = await Task.WhenAll(
             ports.Select(port => ClientProbe.FindErrorAsync(new($"{address}", port), clock))
         );
-        return errors.Any(error => error is null)
-            ? FindingCatalog.FloatingIpNotListening.Ok($"the floating IP address {address} accepts connections")
-            : ReportNotListening(address, errors[0]);
+        return errors.Any(error => error is null) ? null : ReportNotListening(address, errors[0]);
     }
 
     /// <summary>Returns the first problem that the agent can find without sending a packet, or null.</summary>

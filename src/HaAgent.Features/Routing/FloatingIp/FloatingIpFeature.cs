@@ -83,10 +83,11 @@ internal sealed class FloatingIpFeature : IAgentFeature
         }
 
         var ports = GetPoolerPorts(root, features).Prepend(check.Options.Postgres.Port);
-        return await Task.WhenAll(
+        var faults = await Task.WhenAll(
             GetUnlistedAddresses(root, features)
                 .Select(entry => FloatingIpChecks.ProbeAsync(entry.Address, ports, clock))
         );
+        return faults.OfType<Finding>();
     }
 
     private static IEnumerable<Finding> CheckSubnets(FeatureOptions features) =>

@@ -77,11 +77,7 @@ internal sealed class HaProxyFindings(RuntimeApiClient client, Member self, Memb
         var rows = statistics
             .Where(row => row.Proxy == backend.Name && row.IsServer)
             .ToLookup(row => expected.Any(server => server.Name == row.Name));
-        if (rows[true].Any(row => row.IsUp))
-        {
-            yield return FindingCatalog.HaProxyNoPrimary.Ok("HAProxy sends clients to the leader");
-        }
-        else if (rows[true].FirstOrDefault() is { } down)
+        if (!rows[true].Any(row => row.IsUp) && rows[true].FirstOrDefault() is { } down)
         {
             yield return ReportNoPrimary(down, backend.Check) with
             {

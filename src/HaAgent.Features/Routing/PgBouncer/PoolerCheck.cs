@@ -66,18 +66,15 @@ internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
                 await console.ReconnectAsync(cancellationToken);
             }
 
-            findings.Add(
-                CheckTarget(databases, leader)
-                    ?? CheckPause(
-                        isPaused,
-                        [.. databases.Where(database => options.OnlyMonitors(address) || PointsTo(database, leader))]
-                    )
-                    ?? CheckClientLimit(pools, settings)
-                    ?? await CheckWaitsAsync(console, pools, databases, leader)
-                    ?? FindingCatalog.PoolerDown.Ok("PgBouncer responds")
-            );
+            var fault = CheckTarget(databases, leader)
+                ?? CheckPause(
+                    isPaused,
+                    [.. databases.Where(database => options.OnlyMonitors(address) || PointsTo(database, leader))]
+                )
+                ?? CheckClientLimit(pools, settings)
+                ?? await CheckWaitsAsync(console, pools, databases, leader);
             return new(
-                findings,
+                fault is null ? findings : [.. findings, fault],
                 [.. all.Where(database => PointsTo(database, leader))],
                 settings,
                 HasClients: pools.Any(pool =>

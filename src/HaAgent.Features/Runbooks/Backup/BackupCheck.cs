@@ -27,7 +27,7 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
     /// <summary>The last judgment that has ended. It is reported, with its age, while a slow one is set.</summary>
     private Judgment? _finished;
 
-    public async Task<IEnumerable<Finding>> RunAsync(CheckContext check)
+    public async Task<CheckResult> RunAsync(CheckContext check)
     {
         var tool = new BackupTool(postgres, check.Options.Local.Root)
         {
@@ -36,15 +36,11 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
         if (!check.IsLeader || !tool.CanList)
         {
             _latest = null;
-            Finding[] facts =
-            [
-                FindingCatalog.BackupMissing.Ok("base backups are not checked"),
-                FindingCatalog.RestoreTestOld.Ok(
-                    "no restore test runs without pgBackRest or haagent.backup.list_command"
-                ),
-                FindingCatalog.BackupUnusable.Ok("not checked: the continuity of the WAL archive"),
-            ];
-            return check.IsLeader ? facts : await CheckReplicaAsync(tool, check);
+            var gap = NotObserved.NotConfigured(
+                "the agent does not manage the backups, so it runs no restore test",
+                "Test a restore with your backup tool, or configure pgBackRest or haagent.backup.list_command."
+            );
+            return check.IsLeader ? Report([], gap) : new(await CheckReplicaAsync(tool, check), MemberReadings.None);
         }
 
         try
@@ -52,8 +48,13 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
             var verdicts = await JudgeAsync(tool);
             _latest = verdicts.Find(verdict => verdict.Defect is null)?.Backup;
             var findings = RepositoryFindings.Describe(verdicts, check.Commands).ToList();
-            findings.Add(JudgeTest(check.Status.LastCluster?.Operations, check));
-            return _latest is { } latest ? findings.Append(JudgeAge(latest.FinishedAt, check)) : findings;
+            var records = check.Status.LastCluster?.Operations;
+            Finding?[] ages =
+            [
+                JudgeTest(records, check),
+                _latest is { } latest ? JudgeAge(latest.FinishedAt, check) : null,
+            ];
+            return Report(findings.Concat(ages.OfType<Finding>()), ReadTest(records, check));
         }
         catch (StepFailedException e)
         {
@@ -64,7 +65,10 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
                 "Check the backup tool.",
                 check.Commands.ListBackups()
             );
-            return [finding.WithDetail(e.Outcome.Detail)];
+            return Report(
+                [finding.WithDetail(e.Outcome.Detail)],
+                NotObserved.Failed(Cause, "Check the backup tool.", finding.Command)
+            );
         }
     }
 
@@ -84,6 +88,20 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
                 metrics.WriteGauge(metric, help, seconds);
             }
         }
+    }
+
+    private static CheckResult Report(IEnumerable<Finding> findings, SourceReading test) =>
+        new(findings, new() { RestoreTest = test });
+
+    private SourceReading ReadTest(OperationRecords? records, CheckContext check)
+    {
+        if (records?.VerifiedAt is not { } time)
+        {
+            return NotObserved.NotConfigured("no restore test has passed", "Run one.", check.Commands.VerifyBackup());
+        }
+
+        var age = TimeSpan.FromTicks(Math.Max(0, (clock.GetUtcNow() - time).Ticks));
+        return Observation.Create("a restore test passed", age, BackupSchema.MaxAge.Read(check.Options.Local.Root));
     }
 
     /// <summary>A replica needs the repository for a restore, and for its archive after a promotion.</summary>
@@ -157,7 +175,7 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
         return clock.GetElapsedTime(start);
     }
 
-    private Finding JudgeAge(DateTimeOffset time, CheckContext check) =>
+    private Finding? JudgeAge(DateTimeOffset time, CheckContext check) =>
         IsOld(time, check)
             ? FindingCatalog.BackupOld.Warning(
                 "the last backup is older than haagent.backup.max_age",
@@ -165,9 +183,9 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
                 "Take a backup, and check haagent.backup_schedule.",
                 check.Commands.CreateBackup()
             )
-            : FindingCatalog.BackupOld.Ok($"the last backup is {FormatAge(time)} old");
+            : null;
 
-    private Finding JudgeTest(OperationRecords? record, CheckContext check)
+    private Finding? JudgeTest(OperationRecords? record, CheckContext check)
     {
         var command = check.Commands.VerifyBackup();
         var isScheduled = BackupScheduleSchema.Verify.ReadOrDefault(settings.Dynamic) is not null;
@@ -185,16 +203,7 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
                 "Run a test, and check haagent.backup_schedule.",
                 command
             ),
-            { VerifiedAt: { } time } => FindingCatalog.RestoreTestOld.Ok(
-                $"a restore test last worked {FormatAge(time)} ago"
-            ),
-            _ when check.Status.Settings.Standby is not null => FindingCatalog.RestoreTestOld.Ok(
-                "no restore test runs in a standby cluster"
-            ),
-            _ when isScheduled => FindingCatalog.RestoreTestOld.Ok("the scheduled restore test has not run yet"),
-            _ => FindingCatalog.RestoreTestOld.Ok(
-                "no restore test runs, because haagent.backup_schedule.verify is not set"
-            ),
+            _ => null,
         };
     }
 

@@ -6,7 +6,7 @@ namespace HaAgent.Features.Runbooks.Backup;
 /// <summary>Turns the verdicts on the latest backups into findings. It does no I/O.</summary>
 public static class RepositoryFindings
 {
-    /// <summary>Returns the faults, and a fact that names what was not checked.</summary>
+    /// <summary>Returns the faults.</summary>
     /// <param name="verdicts">The result of <see cref="BackupTool.JudgeLatestAsync"/>.</param>
     public static IEnumerable<Finding> Describe(List<BackupVerdict> verdicts, AdviceCommands commands)
     {
@@ -58,10 +58,6 @@ public static class RepositoryFindings
         {
             yield return risk;
         }
-
-        yield return FindingCatalog.BackupUnusable.Ok(
-            $"not checked: {StepOutcome.Join([.. usable.NotChecked, BackupVerdict.FileContents])}"
-        );
     }
 
     private static IEnumerable<Finding> DescribeRisks(BackupVerdict usable, AdviceCommands commands)

@@ -54,7 +54,7 @@ internal sealed class FreshStatusProvider
     /// <returns>The JSON text; null until the HA loop has published its first status.</returns>
     public async ValueTask<byte[]?> GetDocumentWithKnowledgeAsync(bool runsChecks)
     {
-        var findings = _getFindings(runsChecks);
+        var checks = _getFindings(runsChecks);
         var json = await GetDocumentAsync();
         if (json is null || _statusCache.Status is not { View: { } view } status)
         {
@@ -73,9 +73,11 @@ internal sealed class FreshStatusProvider
             knowledge,
             ExplanationJson.Default.LocalKnowledge
         );
-        document[MemberReport.FindingsKey] = JsonSerializer.SerializeToNode(
-            await findings,
-            DoctorJson.Default.FindingArray
+        var (findings, readings) = await checks;
+        document[MemberReport.FindingsKey] = JsonSerializer.SerializeToNode(findings, DoctorJson.Default.FindingArray);
+        document[MemberReport.ReadingsKey] = JsonSerializer.SerializeToNode(
+            readings,
+            DoctorJson.Default.MemberReadings
         );
         return JsonText.SpacedBytes(document);
     }
@@ -102,4 +104,4 @@ internal sealed class FreshStatusProvider
 
 /// <summary>Returns this member's findings, without confidential details, within a fraction of a second.</summary>
 /// <param name="runsChecks">Whether to run the checks that are due first.</param>
-internal delegate Task<Finding[]> FindingSource(bool runsChecks);
+internal delegate Task<(Finding[] Findings, MemberReadings Readings)> FindingSource(bool runsChecks);

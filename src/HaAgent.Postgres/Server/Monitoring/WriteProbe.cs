@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Platform.Linux;
@@ -24,6 +25,7 @@ internal sealed class WriteProbe(ServerStorage context, ServerMonitor monitor) :
     private Task<WriteFault>? _diskCheck;
     private ServerProcess? _probedProcess;
     private NewLoginProbe? _newLogins;
+    private volatile StrongBox<Instant>? _passedAt;
     private Lsn _lastPosition;
     private string? _lastAwaitedWal;
 
@@ -38,6 +40,9 @@ internal sealed class WriteProbe(ServerStorage context, ServerMonitor monitor) :
         context.Readings.Latest is { IsRunning: false } or { InRecovery: true }
             ? (context.Readings.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier
             : null;
+
+    /// <summary>When the last round began that completed a write and found no fault; null after a fault.</summary>
+    public Instant? PassedAt => _passedAt?.Value;
 
     /// <summary>Runs one round. Performs no I/O on the calling thread.</summary>
     public Task<WriteProbeResult> RunAsync(Instant deadline) => Task.Run(() => CheckDiskAndServerAsync(deadline));
@@ -55,6 +60,7 @@ internal sealed class WriteProbe(ServerStorage context, ServerMonitor monitor) :
 
     private async Task<WriteProbeResult> CheckDiskAndServerAsync(Instant deadline)
     {
+        var startedAt = context.Now;
         var diskCheck = CheckDiskAsync(deadline);
         var (server, disk) = (await CheckServerAsync(deadline), await diskCheck);
 
@@ -62,6 +68,15 @@ internal sealed class WriteProbe(ServerStorage context, ServerMonitor monitor) :
         if (_diskCheck is null && !server.IsHang() && IsRecoveryHung())
         {
             server = WriteFault.RecoveryHung;
+        }
+
+        if (disk != WriteFault.None || server != WriteFault.None)
+        {
+            _passedAt = null;
+        }
+        else if (_diskCheck is null)
+        {
+            _passedAt = new(startedAt);
         }
 
         // It also explains why no WAL is flushed.

@@ -14,13 +14,14 @@ public class ClientAddressChecksTests
     [InlineData(null, null, AnswerKind.Yes)]
     public void TriesTheAddressesAsLibpqDoes(string? firstError, string? secondError, AnswerKind expected)
     {
-        var findings = ClientAddressChecks.Judge(
+        var (findings, reading) = ClientAddressChecks.Judge(
+            [new("first", 5432), new("second", 5432)],
             [Report(firstError), Report(secondError)],
-            FindingCatalog.ClientLogin,
-            "it works"
+            "a connection",
+            TimeSpan.FromSeconds(1)
         );
 
-        Assert.Equal(expected, Assessment.Create(findings, []).Answers[0].Answer);
+        Assert.Equal(expected, Assessment.Create(new(reading, reading, reading), findings, []).Answers[0].Answer);
 
         static Finding? Report(string? error) =>
             error is null ? null : FindingCatalog.ClientAddressDown.Critical("down", error, "", "");

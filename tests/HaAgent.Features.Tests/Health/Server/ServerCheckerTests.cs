@@ -163,9 +163,7 @@ public sealed class ServerCheckerTests : IAsyncLifetime
         var member = _member with { UnarchivedFor = TimeSpan.FromMinutes(minutes) };
         var findings = StorageChecks.Archiver.Judge([true, "cp", null, 0L, 0.0, 1.0, false, hasTimeout], member);
 
-        var answer = Assessment.Create(findings.OfType<Finding>(), []).Answers[(int)Question.Restore];
-        Assert.Equal(warns ? AnswerKind.AtRisk : AnswerKind.Yes, answer.Answer);
-        Assert.Contains($"the commits of the last {minutes} min", answer.Reason, StringComparison.Ordinal);
+        Assert.Equal(warns, findings.Any(finding => finding?.Kind == FindingCatalog.ArchiveTimeoutOff));
     }
 
     [Fact]

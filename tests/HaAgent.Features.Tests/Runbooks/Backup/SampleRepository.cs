@@ -132,10 +132,9 @@ internal sealed class SampleRepository(TestServer primary, TestServer empty) : I
             await Tool.ListAsync(TestServer.Cancellation),
             TestServer.Cancellation
         );
-        var findings = RepositoryFindings
-            .Describe(verdicts, new("demo", new NodeName("a")))
-            .Append(FindingCatalog.ArchiveFailing.Ok("the archive has all commits"));
-        return Assessment.Create(findings, []).Answers.Single(answer => answer.Question == Question.Restore);
+        var findings = RepositoryFindings.Describe(verdicts, new("demo", new NodeName("a")));
+        var test = new Observation("a restore test passed", AgeSeconds: 0, MaxAgeSeconds: 1);
+        return Assessment.Create(new(test, test, test), findings, []).Answers[(int)Question.Restore];
     }
 
     /// <summary>Runs the steps of a restore that precede the cutover, and counts the restored rows.</summary>

@@ -55,7 +55,6 @@ public class AccessSettingsTests
         IEnumerable<string> FindProblems(string host) =>
             HostChecks
                 .CheckApi(SecuredApi.ParseOptions(restapi) with { ListenHost = host }, new("demo", new("a")))
-                .Where(finding => finding.Severity != Severity.Ok)
                 .Select(finding => finding.Id);
     }
 

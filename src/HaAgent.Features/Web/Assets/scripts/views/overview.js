@@ -13,7 +13,6 @@ const QUESTIONS = {
   writes: "Can applications write?",
   failover: "Would a failover work?",
   restore: "Could the data be restored?",
-  security: "Is access protected?",
 };
 
 const ANSWERS = {
@@ -125,7 +124,7 @@ function describeStandbys(cluster) {
 
 /** A fault hides the confirmed facts, which may be older or come from another member. */
 function describeComponent(cluster, idPrefix) {
-  const findings = [...cluster.why.health.passed, ...listFindings(cluster)].filter(({ id }) => id.startsWith(idPrefix));
+  const findings = listFindings(cluster).filter(({ id }) => id.startsWith(idPrefix));
   const faults = findings.filter((finding) => finding.is_fault);
   const shown = faults.length > 0 ? faults : findings.filter((finding) => !finding.is_silenced);
   const failed = shown.filter(({ severity }) => severity !== "ok");

@@ -1,0 +1,113 @@
+using HaAgent.Model.Findings;
+using HaAgent.Model.Values;
+using static HaAgent.Model.Findings.Quantities;
+
+namespace HaAgent.Diagnostics.Explanations;
+
+/// <summary>Reads the source of each answer from the members' reports. Pure.</summary>
+public static class ClusterSources
+{
+    private const string LookInLog = "Run haagentctl doctor. If this lasts, look for errors in the leader's log.";
+
+    /// <summary>The member that publishes the metrics polls the others about once a minute.</summary>
+    private static readonly TimeSpan MaxForecastAge = TimeSpan.FromSeconds(90);
+
+    public static AnswerSources Read(ClusterSurvey survey)
+    {
+        var why = survey.GetCommands(NodeName.None).Why();
+        if (survey.Cluster.IsUnlocked)
+        {
+            return AnswerSources.None(
+                NotObserved.Failed("the cluster has no leader", "See what each member is waiting for.", why)
+            );
+        }
+
+        var leader = survey.GetReport(survey.Cluster.LeaderName);
+        if (leader.Error is not null)
+        {
+            const string Advice = "Check that its agent runs, and that this host can reach its REST API.";
+            return AnswerSources.None(NotObserved.Failed($"the leader {leader.Name} does not respond", Advice));
+        }
+
+        var writes = survey.Settings.Standby is null
+            ? ReadWrites(leader)
+            : NotObserved.NotConfigured(
+                "this is a standby cluster, which is not meant to take writes",
+                "Ask the cluster that it replicates from."
+            );
+        return new(writes, ReadFailover(survey, why), ReadRestore(leader));
+    }
+
+    /// <summary>In failsafe mode, a primary keeps running while the DCS cannot be read.</summary>
+    public static AnswerSources ReadWithoutDcs(IEnumerable<MemberReport> reports)
+    {
+        var gap = NotObserved.Failed(
+            "the DCS cannot be read, so the leader is unknown",
+            "Ask the agents from a database host, with the configuration file of its agent."
+        );
+        return reports.Where(report => report.RunsPrimary).ToList() is [var primary]
+            ? new(ReadWrites(primary), gap, ReadRestore(primary))
+            : AnswerSources.None(gap);
+    }
+
+    private static SourceReading ReadWrites(MemberReport leader)
+    {
+        if (!leader.RunsPrimary)
+        {
+            return NotObserved.Failed($"the server of {leader.Name} has not responded as a primary", LookInLog);
+        }
+
+        var readings = leader.Readings;
+        var connection = readings.ClientConnection
+            ?? ReportMissing(leader, "connection to the applications' addresses");
+        List<SourceReading> parts = [readings.WriteProbe ?? ReportMissing(leader, "write probe"), connection];
+        var hasCredentials = readings.ClientLogin is not NotObserved { IsAlarm: false };
+        if (hasCredentials)
+        {
+            parts.Add(readings.ClientLogin ?? ReportMissing(leader, "login at the applications' addresses"));
+        }
+
+        // A source that fails or is stale must not be hidden by one that is not configured.
+        var gap = parts.Find(part => part is NotObserved { IsAlarm: true } or Observation { IsCurrent: false })
+            ?? parts.Find(part => part is NotObserved);
+        if (gap is not null)
+        {
+            return gap;
+        }
+
+        var observations = parts.Cast<Observation>().ToList();
+        var age = observations.Max(part => part.AgeSeconds);
+        var timeLeft = observations.Min(part => part.MaxAgeSeconds - part.AgeSeconds);
+        var seen = $"{observations[0].Seen}, and {observations[^1].Seen}";
+        return new Observation(hasCredentials ? seen : $"{seen}; no login was tried", age, age + timeLeft);
+    }
+
+    private static SourceReading ReadRestore(MemberReport leader) =>
+        leader.Readings.RestoreTest ?? ReportMissing(leader, "check of the backups");
+
+    private static SourceReading ReadFailover(ClusterSurvey survey, string why)
+    {
+        var failover = FailoverForecast.Predict(survey);
+        var successors = failover.Successors;
+        if (successors.IsEmpty)
+        {
+            const string Reason = "no member that has responded would be promoted";
+            return NotObserved.Failed(Reason, "See each condition that the members fail.", why);
+        }
+
+        var names = string.Join(" or ", successors.Select(successor => successor.Name));
+        var loss = ClusterExplainer.GetBytesAtRisk(survey, successors) switch
+        {
+            _ when survey.Settings.Standby is not null => "follow the remote primary",
+            _ when failover.AreCommitsProtected => "lose no acknowledged commit",
+            { } bytes => $"could lose the latest commits, being asynchronous and {FormatBytes(bytes)} behind",
+            null => "could lose the latest commits, being asynchronous",
+        };
+        return Observation.Create($"{names} would take over and {loss}", survey.Age, MaxForecastAge);
+    }
+
+    private static NotObserved ReportMissing(MemberReport leader, string subject) =>
+        leader.IsPatroni
+            ? NotObserved.NotConfigured($"the leader {leader.Name} runs Patroni", "Switch over to a HaAgent member.")
+            : NotObserved.Failed($"{leader.Name} has no result of its {subject}", LookInLog);
+}
