@@ -147,6 +147,40 @@ public class UpgradeResultTests : OperationsTestBase
     }
 
     [Fact]
+    public async Task WarnsOfAConsumer_OnlyIfItConfirmsLate()
+    {
+        var node = await StartVersion17Async();
+        var consumers = new[] { ("prompt", 1), ("lazy", 600) }.Select(ConsumeAsync).ToList();
+        const string Active = "SELECT count(*) FROM pg_replication_slots WHERE active AND confirmed_flush_lsn > '0/0'";
+        await Eventually.HoldsAsync("both consume", LongTimeout, async () => await node.QueryAsync(Active) == "2");
+        await node.QueryAsync("SELECT pg_sleep(2)");
+        await node.QueryAsync("CREATE TABLE unconfirmed AS SELECT 1");
+
+        await RunAsync("upgrade --to 18 --dry-run", expected: "after the servers have stopped: lazy;");
+
+        await node.QueryAsync("SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots");
+        await Task.WhenAll(consumers);
+
+        async Task ConsumeAsync((string Slot, int Seconds) consumer)
+        {
+            await node.QueryAsync($"SELECT pg_create_logical_replication_slot('{consumer.Slot}', 'test_decoding')");
+            await CommandRunner.RunAsync(
+                Path.Join(PostgresInstallation.BinDirectory, "pg_recvlogical"),
+                [
+                    $"--dbname=host={node.Configuration.RunDirectory} port={node.Configuration.PostgresPort} user={AgentConfiguration.Superuser} dbname=postgres",
+                    $"--slot={consumer.Slot}",
+                    $"--status-interval={consumer.Seconds}",
+                    $"--fsync-interval={consumer.Seconds}",
+                    $"--file={node.RootDirectory}/{consumer.Slot}",
+                    "--no-loop",
+                    "--start",
+                ],
+                TimeSpan.FromMinutes(10)
+            );
+        }
+    }
+
+    [Fact]
     public async Task MemberThatMissedTheUpgrade_FindsTheNewProgramsBeforeItRemovesItsData()
     {
         await StartAsync(DefaultCluster with { Nodes = 2 }, Options);

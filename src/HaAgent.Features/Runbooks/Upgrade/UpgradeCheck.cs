@@ -74,6 +74,9 @@ internal sealed class UpgradeCheck(ServerStorage context, NewPrograms programs, 
         "synchronized_standby_slots",
     ];
 
+    private static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ConfirmationPollInterval = TimeSpan.FromMilliseconds(200);
+
     private readonly PrivateServer _server = new(context, scratch.New);
     private readonly PostgresVersion _old = PostgresVersion.OfDataDirectory(context.DataDirectory);
     private readonly List<string> _warnings = [];
@@ -345,6 +348,33 @@ internal sealed class UpgradeCheck(ServerStorage context, NewPrograms programs, 
         _warnings.Add($"the consumers of these slots must be initialized again: {lost}");
     }
 
+    /// <summary>Returns the active logical slots whose consumers do not confirm the current WAL in time.</summary>
+    private async Task<string[]> FindSlowConsumersAsync(SqlSession session, CancellationToken cancellationToken)
+    {
+        // A consumer that confirms once a minute could pass one round by chance.
+        const int Rounds = 2;
+        var start = context.Clock.GetTimestamp();
+        for (var round = 0; round < Rounds; round++)
+        {
+            var position = (await session.QueryAsync("SELECT pg_current_wal_flush_lsn()::text"))[0][0];
+            var query = $"""
+                SELECT slot_name::text FROM pg_replication_slots
+                 WHERE active AND NOT temporary AND confirmed_flush_lsn < '{position}'
+                """;
+            while (await session.QueryAsync(query) is [_, ..] behind)
+            {
+                if (context.Clock.GetElapsedTime(start) > ConfirmationTimeout)
+                {
+                    return [.. behind.Select(row => $"{row[0]}")];
+                }
+
+                await Task.Delay(ConfirmationPollInterval, context.Clock, cancellationToken);
+            }
+        }
+
+        return [];
+    }
+
     private async Task CheckReplicationAsync(
         ClusterState cluster,
         bool allowSlotLoss,
@@ -369,6 +399,13 @@ internal sealed class UpgradeCheck(ServerStorage context, NewPrograms programs, 
         {
             _warnings.Add(
                 $"the logical slot {idle} has no consumer, and any change that it has not sent causes a rollback"
+            );
+        }
+
+        if (keepsLogical && await FindSlowConsumersAsync(session, cancellationToken) is [_, ..] slow)
+        {
+            _warnings.Add(
+                $"the consumers of these slots do not confirm changes promptly, and an unconfirmed change causes a rollback after the servers have stopped: {string.Join(", ", slow)}; stop the writes first, and let the consumers catch up"
             );
         }
 
