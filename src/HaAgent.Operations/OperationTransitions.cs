@@ -169,6 +169,14 @@ public static class OperationTransitions
         }
 
         var error = operation.Failure?.Error;
+        if (operation.Failure is { IsRestoreFailure: true })
+        {
+            record = record with { RestoreFailedAt = record.RestoreFailedAt ?? operation.StartedAt };
+        }
+        else if (operation is { Request.Kind: OperationKind.Verify, State: OperationState.Succeeded })
+        {
+            record = record with { RestoreFailedAt = null };
+        }
 
         // A lack of scratch space proves nothing about the backups, and a repository's defects have their own findings.
         var isScheduledTest = operation is { Request.Kind: OperationKind.Verify, Schedule: not null };

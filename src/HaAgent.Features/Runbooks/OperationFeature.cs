@@ -30,6 +30,13 @@ internal sealed class OperationFeature : IAgentFeature
             CheckSchedule.Rare,
             provider.GetRequiredService<BackupCheck>().RunAsync
         ));
+        services.AddSingleton<ExpiryCheck>();
+        services.AddSingleton(provider => new NodeCheck(
+            "the expiry of backups",
+            Question.Restore,
+            CheckSchedule.Rare,
+            provider.GetRequiredService<ExpiryCheck>().RunAsync
+        ));
         services.AddSingleton<FeatureMetrics>(provider => provider.GetRequiredService<BackupCheck>().WriteMetrics);
     }
 }

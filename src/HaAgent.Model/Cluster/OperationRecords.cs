@@ -9,9 +9,6 @@ public sealed record OperationRecords(LastingState State, RunbookRecord Runbook,
 {
     public static readonly OperationRecords None = new(LastingState.None, new(), new(Scheduled: []));
 
-    /// <summary>How long after a restore the agents let no backup expire, unless the old data is discarded.</summary>
-    public static readonly TimeSpan BackupProtection = TimeSpan.FromDays(7);
-
     public DcsVersion StateVersion { get; init; }
 
     public DcsVersion RunbookVersion { get; init; }
@@ -30,17 +27,6 @@ public sealed record OperationRecords(LastingState State, RunbookRecord Runbook,
     public ClusterOperation? GetLast(OperationSlot slot) => slot == OperationSlot.Runbook ? Last : Backups.Last;
 
     public DcsVersion GetVersion(OperationSlot slot) => slot == OperationSlot.Runbook ? RunbookVersion : BackupsVersion;
-
-    /// <summary>Returns false while the operator may still want to restore from the existing backups.</summary>
-    public bool MayExpireBackups(DateTimeOffset now)
-    {
-        var isRecentlyRestored = now - State.Generation?.Abandoned?.LastOrDefault()?.Until < BackupProtection;
-        var mayRestoreAgain = isRecentlyRestored && State.OldDataOn.Length > 0;
-
-        // A failed operation that the operator has forgotten must not fill the repository.
-        var mayBeResumed = Last is { IsCutover: true, CanContinue: true } && now - Last.StartedAt < BackupProtection;
-        return !mayRestoreAgain && !mayBeResumed && Last is not { IsCutover: true, IsOpen: true };
-    }
 
     /// <summary>Whether an upgrade still expects its first replica to stream without a base backup.</summary>
     public bool AwaitsLinkedReplica()

@@ -146,6 +146,11 @@ public static class FindingCatalog
     public static readonly FindingKind RestoreTestOld = Add("restore_test_old", Restore, Shared);
     public static readonly FindingKind BackupUnusable = Add("backup_unusable", Restore, Shared);
 
+    // The expiry of backups.
+    public static readonly FindingKind RepositoryFull = Add("repository_full", Restore, Shared);
+    public static readonly FindingKind ExpiryHeld = Add("expiry_held", Restore, Shared);
+    public static readonly FindingKind RetentionLow = Add("retention_low", Restore, Setup | Shared);
+
     // The connections between the members.
     public static readonly FindingKind UpstreamUnreachable = Add("upstream_unreachable", Failover);
     public static readonly FindingKind ReplicationLogin = Add("replication_login", Failover);

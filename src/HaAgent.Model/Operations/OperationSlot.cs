@@ -32,6 +32,9 @@ public sealed record BackupRecord(
     /// <summary>Why the last scheduled restore test could not begin, without secrets; otherwise null.</summary>
     public string? VerifyObstacle { get; init; }
 
+    /// <summary>The start of the first test since the last success that has failed to restore or recover.</summary>
+    public DateTimeOffset? RestoreFailedAt { get; init; }
+
     /// <summary>True once any backup of this cluster has succeeded; otherwise null.</summary>
     public bool? HasSucceeded { get; init; }
 

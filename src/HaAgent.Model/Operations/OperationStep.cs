@@ -91,6 +91,10 @@ public sealed record StepOutcome(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool NeedsInspection { get; init; }
 
+    /// <summary>Whether a restore test has failed in restoring or recovering, not before or after that.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsRestoreFailure { get; init; }
+
     /// <summary>The cluster's timeline when <c>restore --to-end</c> began to recover; null for other targets.</summary>
     public uint? EndTimeline { get; init; }
 
@@ -119,7 +123,10 @@ public sealed record PendingChanges(string[] LoweredLimits, string[] Others)
 /// <summary>Ends a step with <see cref="StepOutcome.Error"/> and <see cref="StepOutcome.Detail"/>.</summary>
 public sealed class StepFailedException(string message, string? detail = null) : Exception(message)
 {
-    public StepOutcome Outcome => new(Message, detail);
+    public StepOutcome Outcome => new(Message, detail) { IsRestoreFailure = IsRestoreFailure };
+
+    /// <inheritdoc cref="StepOutcome.IsRestoreFailure"/>
+    public bool IsRestoreFailure { get; init; }
 
     /// <summary>Fails the step with this message unless the condition holds.</summary>
     public static void Require(bool condition, string failure)

@@ -54,6 +54,12 @@ public interface IBackups
     /// <summary>Returns whether only another host can start a backup; null if that could not be checked.</summary>
     Task<bool?> NeedsRepositoryHostAsync(CancellationToken cancellationToken);
 
+    /// <summary>
+    /// Returns whether the repository will still have room for another backup if the next one expires nothing; null if
+    /// its free space is unknown.
+    /// </summary>
+    Task<bool?> HasRoomForHoldAsync(CancellationToken cancellationToken);
+
     /// <summary>Takes a backup, and checks that the repository has it.</summary>
     /// <param name="mayExpire">Whether the tool may delete older backups afterward.</param>
     Task<StepOutcome> CreateAsync(BackupType type, bool mayExpire, CancellationToken cancellationToken);

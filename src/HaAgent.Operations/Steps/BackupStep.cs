@@ -1,3 +1,4 @@
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Operations.Execution;
 
@@ -18,10 +19,16 @@ internal sealed class BackupStep : StepType
         );
         return await step.RunAsPrimaryAsync(async () =>
         {
-            var mayExpire = step.Cluster.Operations.MayExpireBackups(step.Member.Clock.GetUtcNow());
-            var outcome = await step.Tools.Backups.CreateAsync(type, mayExpire, step.Cancellation);
+            var hasRoom = await step.Tools.Backups.HasRoomForHoldAsync(step.Cancellation);
+            var hold = ExpiryHold.Find(step.Cluster.Operations, hasRoom, step.Member.Clock.GetUtcNow());
+            var outcome = await step.Tools.Backups.CreateAsync(type, mayExpire: hold is null, step.Cancellation);
             step.Host.RevokeApproval(OperationSlot.Backup);
-            return outcome;
+            return hold is null || step.Operation.IsCutover
+                ? outcome
+                : outcome with
+                {
+                    Note = $"no backup was expired, because {hold.Reason}",
+                };
         });
     }
 

@@ -42,6 +42,35 @@ public class BackupTests : DoctorTestBase
     }
 
     [Fact]
+    public async Task HoldsTheExpiryAfterAFailedTest_AcrossALeaderChangeAndARestart()
+    {
+        var leader = await StartWithRepositoryAsync(nodes: 2);
+        foreach (var node in Cluster.Nodes)
+        {
+            File.AppendAllText(Path.Join(node.RootDirectory, "pgbackrest.conf"), "\nrepo1-retention-full=1\n");
+        }
+
+        await leader.QueryAsync("CREATE TABLE t AS SELECT true");
+        await RunAsync("backup create --force");
+        var backups = Path.Join(Repository.RootDirectory, "backup", "demo");
+        var bundle = Path.Join(backups, "latest", "bundle", "1");
+        await File.WriteAllBytesAsync(bundle, new byte[new FileInfo(bundle).Length]);
+        await RunAsync(Verify, exitCode: 1, "pgbackrest has failed");
+
+        await Cluster.SwitchOverAsync(LongTimeout);
+        await leader.KillAgentAsync();
+        leader.Start();
+        await RunAsync("backup create --force", expected: "no backup was expired, because a restore test has failed");
+        Assert.Equal(2, Directory.GetDirectories(backups, "*F").Length);
+
+        await Cluster.WaitForReplicasAsync(1, LongTimeout);
+        await RunAsync(Verify);
+        await RunAsync("backup create --force");
+        Assert.Single(Directory.GetDirectories(backups, "*F"));
+        await WaitForProblemsAsync("retention_low");
+    }
+
+    [Fact]
     public async Task FollowsTheSchedule_AndKeepsOutOfLiveTablespaces()
     {
         var node = await StartWithRepositoryAsync(nodes: 1);

@@ -76,6 +76,8 @@ internal sealed class SimOperationHost(
         public Task<bool?> NeedsRepositoryHostAsync(CancellationToken cancellationToken) =>
             Task.FromResult<bool?>(false);
 
+        public Task<bool?> HasRoomForHoldAsync(CancellationToken cancellationToken) => Task.FromResult<bool?>(null);
+
         public Task<bool> DiscardKeptDataAsync() => Task.FromResult(false);
 
         public StepOutcome SaveOutput(StepOutcome outcome)

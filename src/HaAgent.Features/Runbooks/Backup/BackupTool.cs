@@ -27,18 +27,6 @@ public sealed partial class BackupTool : IBackups
     private const int NoBackupStatus = 2;
     private const int MissingInfoFileStatus = 3;
 
-    /// <summary>The first version of pgBackRest that can send a backup to a repository host.</summary>
-    private static readonly Version RemoteBackupVersion = new(2, 55);
-
-    private static readonly string[] RetentionOptions =
-    [
-        "retention-full",
-        "retention-full-type",
-        "retention-diff",
-        "retention-archive",
-        "retention-archive-type",
-    ];
-
     private readonly ServerClient _context;
     private readonly JsonObject _settings;
 
@@ -141,13 +129,26 @@ public sealed partial class BackupTool : IBackups
             return false;
         }
 
+        // Both commands must run on the repository host before version 2.55, but only this one has a dry run.
+        var result = await ExecuteAsync([.. PgBackRest, "--dry-run", "expire"], ListTimeout, cancellationToken);
+        if (result.ExitCode == WrongHostExitCode)
+        {
+            return true;
+        }
+
+        return result.Succeeded ? false : null;
+    }
+
+    public async Task<bool?> HasRoomForHoldAsync(CancellationToken cancellationToken)
+    {
         try
         {
-            // The help shows the value in effect, whether it comes from a file, the environment or an argument.
-            var help = await QueryAsync(["help", "info", "repo-host"], cancellationToken);
-            var backsUpRemotely =
-                Version.TryParse(VersionNumber().Match(help).Value, out var version) && version >= RemoteBackupVersion;
-            return !backsUpRemotely && GetCurrentValue(help) != "";
+            var volumes = await RepositoryVolume.FindAllAsync(
+                this,
+                await ListAsync(cancellationToken),
+                cancellationToken
+            );
+            return RepositoryVolume.HaveRoomForHold(volumes);
         }
         catch (StepFailedException)
         {
@@ -233,99 +234,36 @@ public sealed partial class BackupTool : IBackups
             && await JudgeAsync(before, prior, cancellationToken) is { IncompleteBackup: { } incomplete }
         )
         {
-            // A full backup that the operator has not asked for must not expire an older one.
+            // pgBackRest would base the new backup on the broken one.
             type = BackupType.Full;
-            mayExpire = false;
             warning = $"a full backup was taken instead, because files of {incomplete} are missing or truncated";
         }
 
-        // pgBackRest counts an unusable backup toward its retention.
-        if (mayExpire && await JudgeLatestAsync(before, cancellationToken) is [var newest, .., { Defect: null }])
-        {
-            mayExpire = false;
-            warning = $"no backup was expired, because {newest.Problem}";
-        }
-
-        var expiresLater = mayExpire && await MayExpireLastUsableAsync(cancellationToken);
-        await RunBackupAsync(type, mayExpire && !expiresLater, isFirst: before is [], cancellationToken);
+        await RunBackupAsync(type, mayExpire, isFirst: before is [], cancellationToken);
         var after = await ListAsync(cancellationToken);
         var created = after.ExceptBy(before.Select(Identify), Identify).LastOrDefault()
             ?? throw new StepFailedException(
                 "the backup command has succeeded, but the repository lists no new backup"
             );
         var verdict = await JudgeAsync(after, created, cancellationToken);
-
-        // Damaged pages are a fault of the server, which another attempt would only copy again.
-        var isComplete = verdict is { IsOutsideHistory: false, IncompleteBackup: null, MissingOwnSegment: null };
-        StepFailedException.Require(isComplete, $"{verdict.Problem}");
-        if (expiresLater && verdict.Defect is null)
-        {
-            warning = await ExpireAsync(created, cancellationToken);
-        }
-
+        StepFailedException.Require(verdict.Defect is null, $"{verdict.Problem}");
         return new()
         {
-            Warning = StepOutcome.Join(warning, verdict.Problem),
+            Warning = StepOutcome.Join(warning, verdict.Problem, verdict.PageErrors),
             NotChecked = StepOutcome.Join([.. verdict.NotChecked, UntestedBackup]),
         };
 
         static (string, DateTimeOffset) Identify(BackupInfo backup) => (backup.Label, backup.FinishedAt);
     }
 
-    /// <summary>Returns whether pgBackRest could delete all other backups, or their WAL, after a new one.</summary>
-    private async Task<bool> MayExpireLastUsableAsync(CancellationToken cancellationToken)
+    /// <summary>Returns the path of a repository on its own host; null if pgBackRest does not name it.</summary>
+    /// <remarks>No command reports the path, but the refusal to list a path outside the repository names it.</remarks>
+    internal async Task<string?> FindRepositoryPathAsync(RepositoryPath path, CancellationToken cancellationToken)
     {
-        if (CreateCommand is not null)
-        {
-            return false;
-        }
-
-        var retainsOne =
-            await ReadOptionAsync("backup", "repo-retention-full", cancellationToken) == "1"
-            || await ReadOptionAsync("backup", "repo-retention-archive", cancellationToken) == "1";
-        return retainsOne && await ReadOptionAsync("backup", "expire-auto", cancellationToken) != "false";
-    }
-
-    private async Task<string> ReadOptionAsync(string command, string option, CancellationToken cancellationToken) =>
-        GetCurrentValue(await ReadAsync(["help", command, option], cancellationToken));
-
-    /// <summary>Returns the options that give <c>expire</c> a retention which is set only for <c>backup</c>.</summary>
-    private async Task<List<string>> GetBackupRetentionAsync(CancellationToken cancellationToken)
-    {
-        var options = new List<string>();
-        foreach (var name in RetentionOptions)
-        {
-            var value = await ReadOptionAsync("backup", $"repo-{name}", cancellationToken);
-            if (value != "" && value != await ReadOptionAsync("expire", $"repo-{name}", cancellationToken))
-            {
-                options.Add($"--repo1-{name}={value}");
-            }
-        }
-
-        return options;
-    }
-
-    /// <summary>Returns the value in pgBackRest's help for an option; empty if the option is not set.</summary>
-    private static string GetCurrentValue(string help) => FirstRepositoryValue().Match(help).Groups["value"].Value;
-
-    /// <summary>Applies the retention of a backup's repository. Returns a warning if that fails.</summary>
-    private async Task<string?> ExpireAsync(BackupInfo backup, CancellationToken cancellationToken)
-    {
-        try
-        {
-            var options = backup.Stored?.Parent.GetOptions() ?? [];
-            var retention = await GetBackupRetentionAsync(cancellationToken);
-            await RunAsync(
-                [.. PgBackRest, .. options, .. retention, "--log-level-console=error", "expire"],
-                ProcessRunner.UntilStalled,
-                cancellationToken
-            );
-            return null;
-        }
-        catch (StepFailedException e)
-        {
-            return $"no backup was expired: {e.Message}";
-        }
+        string[] arguments = [.. PgBackRest, .. path.GetOptions(), "--log-level-console=error", "repo-ls", "/"];
+        var result = await ExecuteAsync(arguments, ListTimeout, cancellationToken);
+        var match = BasePath().Match($"{result.Output}\n{result.Error}");
+        return match.Success ? match.Groups["path"].Value : null;
     }
 
     /// <summary>Returns whether this host sees no stanza, as in an empty mount point.</summary>
@@ -425,22 +363,13 @@ public sealed partial class BackupTool : IBackups
                     "--no-link-all",
                     "--target-timeline=current", // The agent chooses the timeline, so pgBackRest need not check it.
                     $"--spool-path={directory}.spool", // A restore empties the spool of asynchronous archiving.
-                    .. await GetPageErrorOptionsAsync(backup, cancellationToken),
                     ShowWarnings,
                     "restore",
                 ],
             ProcessRunner.UntilStalled,
-            cancellationToken
+            cancellationToken,
+            acceptsPageErrors: backup.Stored is { HasPageErrors: true }
         );
-
-    /// <summary>Only the operator chooses a backup with page errors, but newer versions would refuse it.</summary>
-    private async Task<string[]> GetPageErrorOptionsAsync(BackupInfo backup, CancellationToken cancellationToken)
-    {
-        var help = backup.Stored is { HasPageErrors: true }
-            ? await ReadAsync(["help", "restore"], cancellationToken)
-            : "";
-        return help.Contains("--checksum-page-error", StringComparison.Ordinal) ? ["--no-checksum-page-error"] : [];
-    }
 
     /// <summary>Returns the locations of a backup's tablespaces by OID; none for another tool.</summary>
     internal async Task<Dictionary<string, string>> ListTablespacesAsync(
@@ -577,9 +506,20 @@ public sealed partial class BackupTool : IBackups
     private Task<string> QueryAsync(string[] arguments, CancellationToken cancellationToken) =>
         ReadAsync(["--output=json", .. arguments], cancellationToken);
 
-    private async Task<string> RunAsync(string[] arguments, TimeSpan timeout, CancellationToken cancellationToken)
+    private Task<ProcessResult> ExecuteAsync(
+        string[] arguments,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => _context.Runner.RunAsync(Create(arguments, _context.DataDirectory), timeout, cancellationToken);
+
+    private async Task<string> RunAsync(
+        string[] arguments,
+        TimeSpan timeout,
+        CancellationToken cancellationToken,
+        bool acceptsPageErrors = false
+    )
     {
-        var command = PgBackRestCommand.Create(arguments, _context.DataDirectory);
+        var command = PgBackRestCommand.Create(arguments, _context.DataDirectory, acceptsPageErrors);
         var result = await _context.Runner.RunAsync(command, timeout, cancellationToken);
         if (result.Succeeded)
         {
@@ -605,10 +545,6 @@ public sealed partial class BackupTool : IBackups
     [GeneratedRegex(@"\bWARN(ING)?:.*(\n +\S.*)*", RegexOptions.ExplicitCapture)]
     private static partial Regex WarningMessage();
 
-    [GeneratedRegex(@"\d+\.\d+")]
-    private static partial Regex VersionNumber();
-
-    /// <summary>Matches an option's value for the default repository. Newer versions list every repository.</summary>
-    [GeneratedRegex(@"\ncurrent:( |\s+repo1: *)(?<value>\S+)", RegexOptions.ExplicitCapture)]
-    private static partial Regex FirstRepositoryValue();
+    [GeneratedRegex(@"is not in base path '(?<path>/.*)'", RegexOptions.ExplicitCapture)]
+    private static partial Regex BasePath();
 }

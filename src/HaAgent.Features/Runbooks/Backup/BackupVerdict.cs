@@ -48,9 +48,16 @@ public sealed record BackupVerdict(BackupInfo Backup)
             _ when IncompleteBackup == Backup.Label => "files are missing or truncated",
             { IncompleteBackup: { } label } => $"files of {label} are missing or truncated",
             { MissingOwnSegment: { } segment } => $"its WAL segment {segment} is missing",
-            { Backup.Stored.HasPageErrors: true } => "pgBackRest has found page checksum errors in it",
             _ => null,
         };
+
+    /// <summary>
+    /// pgBackRest's flag as a clause, or null. It is no defect, because a file of an extension can flag every backup.
+    /// </summary>
+    public string? PageErrors =>
+        Backup.Stored is { HasPageErrors: true }
+            ? $"pgBackRest reports page checksum errors in the backup {Backup.Label}"
+            : null;
 
     /// <summary>The defect or else the gap, as a clause that stands alone; null if there is neither.</summary>
     public string? Problem => Defect is null ? Gap?.ToString() : $"the backup {Backup.Label} is unusable: {Defect}";

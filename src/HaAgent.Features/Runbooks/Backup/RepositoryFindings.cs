@@ -28,9 +28,7 @@ public static class RepositoryFindings
             yield return FindingCatalog.BackupUnusable.Warning(
                 "a restore would need an older backup than the last one",
                 verdicts[0].Problem,
-                verdicts[0].Backup.Stored is { HasPageErrors: true }
-                    ? "Switch over to a member with intact data, and take a full backup."
-                    : "Take a full backup.",
+                "Take a full backup.",
                 command
             );
         }
@@ -69,6 +67,16 @@ public static class RepositoryFindings
                 file,
                 "Stop that server's archiving. Then switch over, which starts a later timeline.",
                 commands.Switchover()
+            );
+        }
+
+        if (usable.PageErrors is { } flag)
+        {
+            yield return FindingCatalog.BackupUnusable.Warning(
+                "the last backup may contain damaged pages",
+                flag,
+                "pgbackrest info --set names the files. If they belong to tables or indexes, switch over to a member with intact data, and take a full backup.",
+                command: null
             );
         }
 

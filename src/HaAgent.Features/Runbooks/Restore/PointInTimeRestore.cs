@@ -264,7 +264,8 @@ internal sealed class PointInTimeRestore : ICutoverData
     private string? DescribeChoice(BackupVerdict verdict) =>
         StepOutcome.Join(
             _rejections is [var latest, ..] ? $"{latest}, so {verdict.Backup.Label} is used" : null,
-            verdict.Defect is not null || _target.End ? verdict.Problem : null
+            verdict.Defect is not null || _target.End ? verdict.Problem : null,
+            verdict.PageErrors
         );
 
     /// <summary>Returns the timeline to follow, and its final checkpoint if an earlier restore has ended it.</summary>

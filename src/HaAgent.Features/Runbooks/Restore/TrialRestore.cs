@@ -71,8 +71,7 @@ public sealed class TrialRestore
             PrivateDirectory.Create(_root);
             RequireTrustedParent(); // Another user may have created a missing parent first.
             UnixFileSystem.CreatePrivateDirectories(_server.Data);
-            await _tool.RestoreAsync(_server.Data, latest, tablespaces: [], cancellationToken);
-            await RecoverAsync(restorePoint, cancellationToken);
+            await RestoreAndRecoverAsync(latest, restorePoint, cancellationToken);
             await RunQueryAsync(cancellationToken);
             return new() { NotChecked = $"backups other than {latest.Label}" };
         }
@@ -108,6 +107,25 @@ public sealed class TrialRestore
         if (FindProblemOfParent() is { } problem)
         {
             throw new StepFailedException($"{problem}, or change haagent.backup.scratch_dir");
+        }
+    }
+
+    private async Task RestoreAndRecoverAsync(
+        BackupInfo backup,
+        string restorePoint,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            await _tool.RestoreAsync(_server.Data, backup, tablespaces: [], cancellationToken);
+            await RecoverAsync(restorePoint, cancellationToken);
+        }
+        catch (StepFailedException e)
+        {
+            // A test that has filled its scratch directory proves nothing about the backup.
+            DiskSpace.Require(bytes: 0, SpaceRemedy, _root);
+            throw new StepFailedException(e.Message, e.Outcome.Detail) { IsRestoreFailure = true };
         }
     }
 

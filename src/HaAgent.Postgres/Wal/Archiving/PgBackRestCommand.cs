@@ -36,13 +36,23 @@ internal static partial class PgBackRestCommand
     }
 
     /// <summary>Returns a marked command that runs pgBackRest, or the program that replaces it.</summary>
-    public static Command Create(string[] arguments, string dataDirectory) =>
-        new(arguments[0], arguments[1..])
+    /// <param name="acceptsPageErrors">Whether a restore continues despite page checksum errors.</param>
+    public static Command Create(string[] arguments, string dataDirectory, bool acceptsPageErrors = false)
+    {
+        var environment = new Dictionary<string, string> { [MarkerVariable] = dataDirectory };
+        if (acceptsPageErrors)
         {
-            Environment = new Dictionary<string, string> { [MarkerVariable] = dataDirectory },
+            // A version without this option always continues. It ignores the variable, but would refuse an argument.
+            environment["PGBACKREST_CHECKSUM_PAGE_ERROR"] = "n";
+        }
+
+        return new(arguments[0], arguments[1..])
+        {
+            Environment = environment,
             MaxOutputLength = 64 << 20,
             GetWait = () => CommandWait.OtherHost,
         };
+    }
 
     /// <summary>Keeps the options that are valid for every command of pgBackRest.</summary>
     [GeneratedRegex(

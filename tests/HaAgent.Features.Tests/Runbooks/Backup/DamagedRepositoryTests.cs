@@ -182,54 +182,24 @@ public class DamagedRepositoryTests
     }
 
     [Fact]
-    public async Task AvoidsABackupWithDamagedPages()
+    public async Task ExpiresAndRestoresBackups_ThatAStrayFileHasFlagged()
     {
-        await using var sample = await SampleRepository.StartAsync();
-        await sample.Primary.QueryAsync("CREATE TABLE decayed AS SELECT generate_series(1, 1000)");
-        var intact = await sample.BackUpAsync(BackupType.Full);
-        var table = await sample.Primary.QueryAsync("SELECT pg_relation_filepath('decayed')");
-        SampleRepository.Corrupt(Path.Join(sample.Primary.Options.DataDirectory, table), offset: 8000);
-        var flagged = await sample.BackUpAsync(BackupType.Full);
-
-        Assert.Equal(AnswerKind.AtRisk, (await sample.AskDoctorAsync()).Answer);
-        var error = await Assert.ThrowsAsync<StepFailedException>(() => sample.Trial.CheckAsync(Cancellation));
-        Assert.Contains("page checksum errors", error.Message, StringComparison.Ordinal);
-        Assert.EndsWith(
-            $"{intact} is used",
-            (await sample.RestoreAsync(End)).Outcome.Warning,
-            StringComparison.Ordinal
-        );
-        var (insisted, _) = await sample.RestoreAsync(End with { Backup = flagged });
-        Assert.True(insisted.NeedsInspection, insisted.ToString());
-    }
-
-    [Theory]
-    [InlineData("y", 2)]
-    [InlineData("n", 3)]
-    [InlineData("y", 2, 9)]
-    [InlineData("y", 2, 1, "[global:backup]")]
-    public async Task ExpiresTheOnlyBackup_OnlyForAUsableOne(
-        string expireAuto,
-        int intactBackups,
-        int retention = 1,
-        string section = ""
-    )
-    {
-        await using var sample = await SampleRepository.StartAsync(
-            $"{section}\nrepo1-retention-full={retention}\nrepo1-retention-archive=1\nexpire-auto={expireAuto}"
-        );
-        await sample.Primary.QueryAsync("CREATE TABLE decayed AS SELECT generate_series(1, 1000)");
-        await sample.BackUpAsync(BackupType.Full);
-        await sample.Tool.CreateAsync(BackupType.Full, mayExpire: true, Cancellation);
-        await sample.Tool.CreateAsync(BackupType.Full, mayExpire: false, Cancellation);
-        var table = await sample.Primary.QueryAsync("SELECT pg_relation_filepath('decayed')");
-        SampleRepository.Corrupt(Path.Join(sample.Primary.Options.DataDirectory, table), offset: 8000);
+        await using var sample = await SampleRepository.StartAsync("repo1-retention-full=2");
+        var unflagged = await sample.BackUpAsync(BackupType.Full);
+        var stray = Path.Join(sample.Primary.Options.DataDirectory, "global", "pg_password_history");
+        await File.WriteAllTextAsync(stray, new string('x', 300), Cancellation);
 
         await sample.Tool.CreateAsync(BackupType.Full, mayExpire: true, Cancellation);
-        await sample.Tool.CreateAsync(BackupType.Full, mayExpire: true, Cancellation);
+        var outcome = await sample.Tool.CreateAsync(BackupType.Full, mayExpire: true, Cancellation);
+        await sample.AddRowAsync();
 
-        var backups = await sample.Tool.ListWithStatusAsync(default, Cancellation);
-        Assert.Equal(intactBackups, backups.Count(backup => backup.Status == "complete"));
+        Assert.Contains("page checksum errors", outcome.Warning, StringComparison.Ordinal);
+        var backups = await sample.Tool.ListAsync(Cancellation);
+        Assert.DoesNotContain(unflagged, backups.Select(backup => backup.Label));
+        await sample.Trial.CheckAsync(Cancellation);
+        var (restored, rows) = await sample.RestoreAsync(End);
+        Assert.Equal((sample.Rows, false), (rows, restored.NeedsInspection));
+        Assert.Contains($"errors in the backup {backups[^1].Label}", restored.Warning, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -268,12 +238,10 @@ public class DamagedRepositoryTests
         Assert.Equal(AnswerKind.Yes, (await sample.AskDoctorAsync()).Answer);
     }
 
-    [Theory]
-    [InlineData(BackupType.Incr)]
-    [InlineData(BackupType.Full)]
-    public async Task NeitherRestoresNorCountsOnABrokenBackup(BackupType next)
+    [Fact]
+    public async Task NeitherRestoresNorExtendsABrokenBackup()
     {
-        await using var sample = await SampleRepository.StartAsync("repo1-retention-full=2");
+        await using var sample = await SampleRepository.StartAsync();
         await sample.BackUpAsync(BackupType.Full);
         var bundle = Path.Join(sample.Root, "backup/demo", await sample.BackUpAsync(BackupType.Full), "bundle/1");
         Assert.True(await sample.Tool.CanExtendLastBackupAsync(Cancellation));
@@ -283,7 +251,7 @@ public class DamagedRepositoryTests
         Assert.Equal(sample.Rows, (await sample.RestoreAsync(End)).Rows);
 
         File.Delete(bundle);
-        await sample.Tool.CreateAsync(next, mayExpire: true, Cancellation);
+        await sample.Tool.CreateAsync(BackupType.Incr, mayExpire: true, Cancellation);
         var backups = await sample.Tool.ListWithStatusAsync(default, Cancellation);
         Assert.Equal(
             ["full complete", "full unusable", "full complete"],

@@ -1,0 +1,115 @@
+using HaAgent.Features.Health.Scheduling;
+using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Operations;
+using HaAgent.Postgres.Server.Monitoring;
+
+namespace HaAgent.Features.Runbooks.Backup;
+
+/// <summary>Reports, on the leader, a repository that retains too much or too little.</summary>
+internal sealed class ExpiryCheck(ServerClient postgres, TimeProvider clock)
+{
+    /// <summary>A check must end within 7 s.</summary>
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(6);
+
+    /// <summary>A hold is reported after this time, or after two full backups.</summary>
+    private static readonly TimeSpan LongHold = TimeSpan.FromDays(1);
+
+    public async Task<IEnumerable<Finding>> RunAsync(CheckContext check)
+    {
+        var tool = new BackupTool(postgres, check.Options.Local.Root);
+        if (!check.IsLeader || !tool.CanList || check.Status.LastCluster?.Operations is not { } records)
+        {
+            return [];
+        }
+
+        using var timeout = new CancellationTokenSource(MaxWait, clock);
+        try
+        {
+            return await FindAsync(tool, records, check.Commands, timeout.Token);
+        }
+        catch (Exception e) when (e is StepFailedException or OperationCanceledException)
+        {
+            // BackupCheck reports a repository that cannot be read.
+            return [];
+        }
+    }
+
+    internal async Task<List<Finding>> FindAsync(
+        BackupTool tool,
+        OperationRecords records,
+        AdviceCommands commands,
+        CancellationToken cancellationToken
+    )
+    {
+        var backups = await tool.ListAsync(cancellationToken);
+        var fulls = Array.FindAll(backups, backup => backup.Type == "full");
+        var volumes = await RepositoryVolume.FindAllAsync(tool, backups, cancellationToken);
+        var findings = Describe(volumes).ToList();
+
+        // Measuring the WAL is expensive, and cannot create a hold.
+        var now = clock.GetUtcNow();
+        var hasRoom = ExpiryHold.Find(records, hasRoom: true, now) is null
+            ? null
+            : RepositoryVolume.HaveRoomForHold(volumes);
+        if (ExpiryHold.Find(records, hasRoom, now) is { } hold && Lasts(hold))
+        {
+            var evidence =
+                $"for {Quantities.FormatSeconds((now - hold.Since).TotalSeconds)}; full backups: {fulls.Length}";
+            findings.Add(
+                FindingCatalog.ExpiryHeld.Warning(
+                    $"no backup expires, because {hold.Reason}",
+                    evidence,
+                    hold.Remedy,
+                    null
+                )
+            );
+        }
+
+        if (fulls is [{ Stored: { } stored } only] && await HasExpiredAllOthersAsync(tool, stored, cancellationToken))
+        {
+            findings.Add(
+                FindingCatalog.RetentionLow.Warning(
+                    "only one full backup is retained",
+                    $"all full backups before {only.Label} have expired",
+                    "Set repo1-retention-full to 2 or more in pgBackRest's configuration, and take a full backup.",
+                    commands.CreateBackup()
+                )
+            );
+        }
+
+        return findings;
+
+        bool Lasts(ExpiryHold hold) =>
+            now - hold.Since > LongHold || fulls.Count(full => full.FinishedAt > hold.Since) >= 2;
+    }
+
+    internal static IEnumerable<Finding> Describe(List<RepositoryVolume?> volumes) =>
+        from volume in volumes
+        where volume is { IsNearlyFull: true }
+        select FindingCatalog.RepositoryFull.Warning(
+            "the backup repository is nearly full",
+            $"{volume.Path} has {Quantities.FormatBytes(volume.FreeBytes)} free, and a full backup takes {Quantities.FormatBytes(volume.BackupBytes)}",
+            "Archiving stops when it is full. Enlarge it, or lower the retention and run pgbackrest expire.",
+            command: null
+        );
+
+    /// <summary>Distinguishes a retention of one from the first backup of a cluster or of a version.</summary>
+    private static async Task<bool> HasExpiredAllOthersAsync(
+        BackupTool tool,
+        StoredBackup backup,
+        CancellationToken cancellationToken
+    )
+    {
+        // pgBackRest keeps the manifests of expired backups in backup.history.
+        return await CountAsync(backup.Parent.Join("backup.history"), "--recurse", @"--filter=F\.manifest") > 1
+            && await CountAsync(backup.Parent, "--filter=F$") == 1;
+
+        async Task<int> CountAsync(RepositoryPath path, params string[] options)
+        {
+            string[] arguments = [.. path.GetOptions(), .. options, "--output=json", "repo-ls", path.Path];
+            return JsonInput.Parse(await tool.ReadAsync(arguments, cancellationToken)).GetFields().Count();
+        }
+    }
+}
