@@ -113,21 +113,6 @@ internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, IL
         return body.ToArray();
     }
 
-    /// <summary>Returns the fences, and the leader changes that followed a failure.</summary>
-    public List<ClusterEvent> ReadInterruptions(DateTimeOffset since)
-    {
-        lock (_lock)
-        {
-            return
-            [
-                .. _entries
-                    .Where(entry => entry.Time >= since)
-                    .Select(entry => entry.Interruption)
-                    .OfType<ClusterEvent>(),
-            ];
-        }
-    }
-
     /// <summary>Completes when all events have been saved, or the attempt has failed.</summary>
     public Task FlushAsync()
     {
@@ -342,11 +327,7 @@ internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, IL
                 entry.Time,
                 entry.Kind is EventKinds.LeaderChange or EventKinds.EarlyTakeover,
                 line
-            ) =>
-            Interruption = entry is { Warning: true, Kind: EventKinds.Fence or EventKinds.LeaderChange } ? entry : null;
-
-        /// <summary>The event itself if <see cref="ReadInterruptions"/> returns it; otherwise null.</summary>
-        public ClusterEvent? Interruption { get; }
+            ) { }
 
         public int Size => Line.Length + 1;
 

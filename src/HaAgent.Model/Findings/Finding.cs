@@ -43,9 +43,6 @@ public sealed record Finding(string Id, Question Question, Severity Severity, st
 
     public bool IsSilenced { get; init; }
 
-    /// <summary>Whether the incident is over. It then changes no answer, and is listed after the faults.</summary>
-    public bool IsPast { get; init; }
-
     /// <summary>Whether PostgreSQL has not loaded its own certificate. Only the member itself knows this.</summary>
     [JsonIgnore]
     public bool IsOfServerCertificate { get; init; }
@@ -60,8 +57,8 @@ public sealed record Finding(string Id, Question Question, Severity Severity, st
     [JsonIgnore]
     public (string Id, string? Member) Key => (Id, Member);
 
-    /// <summary>Whether something is failing now, as opposed to a past event or a weakness of the setup.</summary>
-    public bool IsFault => Severity >= Severity.Warning && !Kind.Has(FindingTraits.Setup) && !IsPast;
+    /// <summary>Whether something is failing now, as opposed to a weakness of the setup.</summary>
+    public bool IsFault => Severity >= Severity.Warning && !Kind.Has(FindingTraits.Setup);
 
     /// <summary>Attributes the finding to the member that has found it, unless it concerns the whole cluster.</summary>
     public Finding From(NodeName member) => About(Kind.Has(FindingTraits.Shared) ? null : Member ?? member.Value);

@@ -38,8 +38,6 @@ public static class FindingCatalog
     public static readonly FindingKind SingleMember = Add("single_member", Failover, Setup | Decisive);
     public static readonly FindingKind OperationFailed = Add("operation_failed", Failover);
     public static readonly FindingKind PendingRestart = Add("pending_restart", Failover, InTable);
-    public static readonly FindingKind RecentFence = Add("recent_fence", Writes);
-    public static readonly FindingKind RecentFailover = Add("recent_failover", Writes);
     public static readonly FindingKind NotChecked = Add("not_checked", Failover);
 
     // The state of one member, which its HA loop knows.

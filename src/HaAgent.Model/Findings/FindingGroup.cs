@@ -13,9 +13,6 @@ public sealed record FindingGroup(ImmutableArray<Finding> Causes, ImmutableArray
     /// <summary>Whether the group has only warnings about the setup, and no current fault.</summary>
     public bool IsAboutSetup => Findings.All(IsSetupWarning);
 
-    /// <summary>Whether the group only describes something that is over, such as a failover.</summary>
-    public bool IsPast => Findings.All(finding => finding.IsPast);
-
     /// <summary>One line with the ID, the members, the cause and its evidence.</summary>
     public string Summary => $"{Causes[0].Id}{MemberSuffix}: {Causes[0].Describe()}";
 
@@ -41,10 +38,9 @@ public sealed record FindingGroup(ImmutableArray<Finding> Causes, ImmutableArray
         ];
 
     /// <summary>Returns the sort key by which the most urgent finding comes first.</summary>
-    internal static (bool, bool, int, Question, int) GetRank(Finding finding) =>
+    internal static (bool, int, Question, int) GetRank(Finding finding) =>
         (
             IsSetupWarning(finding),
-            finding.IsPast,
             Severity.Critical - finding.Severity,
             finding.Question,
             FindingCatalog.IndexOf(finding.Id)
@@ -59,7 +55,6 @@ public sealed record FindingGroup(ImmutableArray<Finding> Causes, ImmutableArray
 
     private static bool Explains(Finding cause, Finding symptom) =>
         cause.Severity >= Severity.Warning
-        && (!cause.IsPast || symptom.IsPast)
         && CauseLinks.GetSymptoms(cause.Kind).Contains(symptom.Kind)
         && (cause.Kind.Has(FindingTraits.OfRole) ? ShareRole(cause, symptom) : ShareMember(cause, symptom));
 

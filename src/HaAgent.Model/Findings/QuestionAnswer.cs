@@ -79,7 +79,7 @@ public sealed class QuestionAnswer
             : (AnswerKind.Yes, observation.Describe());
         return new(question, severity, answer, reason) { AgeSeconds = Math.Round(observation.AgeSeconds, 1) };
 
-        bool IsRelevant(Finding finding) => finding.Question == question && !finding.IsPast;
+        bool IsRelevant(Finding finding) => finding.Question == question;
     }
 
     private static QuestionAnswer CreateUnknown(Question question, Severity severity, NotObserved gap)

@@ -38,11 +38,8 @@ public class ConsulClientFaultTests : FaultTestBase
         await GetClient(leader).StopAsync();
         GetClient(leader).Start();
         await WaitForNewLogAsync(leader, LogId.SessionDestroyed, "leave_on_terminate");
-        await Eventually.HoldsAsync("doctor reports the fence with its cause", ReactionTimeout, async () =>
-            Regex.IsMatch(
-                (await Cluster.Ctl.RunAsync(["doctor"])).Out,
-                $"recent_fence .{leader.Name}.: .*ended the lease"
-            )
+        await Eventually.HoldsAsync("the events report the fence with its cause", ReactionTimeout, async () =>
+            Regex.IsMatch((await Cluster.Ctl.RunAsync(["events"])).Out, $"{leader.Name} +fence .*ended the lease")
         );
     }
 

@@ -40,7 +40,6 @@ public class LostHostAnswerTests : DoctorTestBase
                 network,
                 poolers
             );
-            await WaitForProblemsOfCheckAsync("recent_failover", losesPrimary ? ["failover from .*lease"] : []);
         }
         finally
         {

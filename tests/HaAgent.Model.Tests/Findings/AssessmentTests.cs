@@ -107,22 +107,6 @@ public class AssessmentTests
     }
 
     [Fact]
-    public void ListsAPastCrashAfterCurrentFaults_AndKeepsItOutOfTheAnswer()
-    {
-        var health = Assess(
-            Warn(ServerCrashed, "a") with
-            {
-                IsPast = true,
-            },
-            Warn(ArchiveLag, "a"),
-            Warn(SingleMember, "a")
-        );
-
-        Assert.Equal(["archive_lag a", "server_crashed a", "single_member a"], ListGroups(health));
-        Assert.Equal(AnswerKind.Yes, health.Answers[0].Answer);
-    }
-
-    [Fact]
     public void AnswersInOneShortSentence()
     {
         var health = Assess(

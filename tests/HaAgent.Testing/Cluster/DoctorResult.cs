@@ -13,14 +13,9 @@ public sealed record DoctorResult(int ExitCode, JsonNode Report)
     /// </summary>
     public IReadOnlyList<string> Problems => [.. Groups.SelectMany(GetFindings).Select(Format)];
 
-    /// <summary>The <see cref="Problems"/> without past events and the warnings about the setup.</summary>
+    /// <summary>The <see cref="Problems"/> without the warnings about the setup.</summary>
     public IReadOnlyList<string> Faults =>
-        [
-            .. Groups
-                .Where(group => !(bool)group["is_about_setup"]! && !(bool)group["is_past"]!)
-                .SelectMany(GetFindings)
-                .Select(Format),
-        ];
+        [.. Groups.Where(group => !(bool)group["is_about_setup"]!).SelectMany(GetFindings).Select(Format)];
 
     /// <summary>The finding in the first line of the text; null if there is no problem.</summary>
     public JsonNode? FirstCause => Groups.SelectMany(GetFindings).FirstOrDefault();

@@ -67,7 +67,6 @@ internal sealed class AgentChecks(
             .. HostChecks.CheckFencing(context.Options.Local.Root, guard.Latest.IsOff, guard.Watchdog.DeviceError),
             .. HostChecks.CheckRewind(context),
             .. HostChecks.CheckJournal(events.Journal.Fault),
-            .. HostChecks.CheckRecentEvents(events.Journal, context, clock.GetUtcNow()),
             .. HostChecks.CheckDns(),
             .. HostChecks.CheckReload(settings.ReloadError, context.Commands),
             .. DcsChecks.CheckRetryTimeout(context.Status.Settings, context.Status.LeaseTerms, context.Commands),

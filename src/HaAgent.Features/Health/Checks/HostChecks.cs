@@ -1,9 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
 using HaAgent.Features.Health.Scheduling;
-using HaAgent.Hosting.Events;
 using HaAgent.Hosting.Guarding;
-using HaAgent.Model.Events;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
 using HaAgent.Platform.Linux;
@@ -14,9 +12,6 @@ namespace HaAgent.Features.Health.Checks;
 /// <summary>The checks of a member's settings and of the agent's own state. None of them uses the network.</summary>
 internal static class HostChecks
 {
-    /// <summary>How long a fence or a failover is reported.</summary>
-    private static readonly TimeSpan RecentEventAge = TimeSpan.FromMinutes(15);
-
     public static IEnumerable<Finding> CheckApi(RestApiOptions api, AdviceCommands commands)
     {
         if (LoopbackHost.Matches(api.ListenHost))
@@ -123,28 +118,6 @@ internal static class HostChecks
                 .WithDetail(fault);
         }
     }
-
-    /// <summary>Reports each time that this member was fenced or took over after a failure, the latest first.</summary>
-    public static IEnumerable<Finding> CheckRecentEvents(
-        EventJournal journal,
-        CheckContext context,
-        DateTimeOffset now
-    ) =>
-        from entry in journal.ReadInterruptions(since: now - RecentEventAge)
-        where entry.Member == context.Status.Name.Value
-        orderby entry.Time descending
-        let kind = entry.Kind == EventKinds.Fence ? FindingCatalog.RecentFence : FindingCatalog.RecentFailover
-        let finding = kind.Warning(
-            entry.Message,
-            $"{Quantities.FormatSeconds(Math.Ceiling((now - entry.Time).TotalSeconds))} ago",
-            "Writes were interrupted. Remove the cause, so that it does not happen again.",
-            context.Commands.Events()
-        )
-        select finding with
-        {
-            Peer = entry.PreviousLeader,
-            IsPast = true,
-        };
 
     public static IEnumerable<Finding> CheckDns() =>
         HostResolver.Shared.Problems.Select(problem =>

@@ -96,6 +96,8 @@ internal sealed partial class LogClassifier(LogRule[] rules)
             from rule in rules
             let matches = _matches.FindAll(match => match.Rule == rule)
             where matches.Count >= GetMinCount(rule)
+            where
+                rule.Kind != FindingCatalog.ServerCrashed || now <= matches[^1].At + (CrashRecoveryTime * matches.Count)
             where rule.Condition == LogCondition.Once || now < matches[^1].At + MaxPause
             select (Rule: rule, matches.Count, matches[^1].At, matches[^1].Text);
 
@@ -110,13 +112,7 @@ internal sealed partial class LogClassifier(LogRule[] rules)
                 advice.Advice,
                 advice.Command
             )
-            select finding with
-            {
-                Detail = found.Text,
-                IsPast =
-                    found.Rule.Kind == FindingCatalog.ServerCrashed
-                    && now > found.At + (CrashRecoveryTime * found.Count),
-            };
+            select finding.WithDetail(found.Text);
     }
 
     /// <summary>Returns the severity and the message of a line as in a plain log, or null if it has none.</summary>

@@ -134,7 +134,7 @@ internal static class ActionDryRuns
     private static IEnumerable<DryRunCheck> ListFaults(ClusterSnapshot cluster) =>
         cluster
             .Why.Health.Problems.Where(problem =>
-                problem is { IsAboutSetup: false, IsPast: false } && problem.Causes[0].Kind != FindingCatalog.Paused
+                !problem.IsAboutSetup && problem.Causes[0].Kind != FindingCatalog.Paused
             )
             .Select(problem => Warn(problem.Summary))
             .DefaultIfEmpty(Ok(cluster.Why.Summary));

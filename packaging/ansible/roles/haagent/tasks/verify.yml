@@ -38,7 +38,7 @@
   register: _haagent_diagnosis
   vars:
     _haagent_found: "{{ (_haagent_diagnosis.stdout | default('{}', true) | from_json).problems | default([]) }}"
-  until: _haagent_found | rejectattr('is_past') | map(attribute='is_about_setup') is all or _haagent_diagnosis.attempts | default(0) >= 20
+  until: _haagent_found | map(attribute='is_about_setup') is all or _haagent_diagnosis.attempts | default(0) >= 20
   retries: 21
   delay: 3
   changed_when: false

@@ -20,7 +20,7 @@ export function getVerdict(state) {
     return { tone: "critical", text: "Applications cannot write" };
   }
 
-  const urgent = problems.filter((problem) => !problem.is_about_setup && !problem.is_past);
+  const urgent = problems.filter((problem) => !problem.is_about_setup);
   if (urgent.some(({ severity }) => severity !== "unknown")) {
     return { tone: TONES[status], text: "Needs attention" };
   }
