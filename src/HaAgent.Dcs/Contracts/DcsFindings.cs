@@ -84,23 +84,6 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
                 command: null
             );
         }
-
-        foreach (var servers in survey.Servers.GroupBy(server => server.Version))
-        {
-            if (servers.First().Advisory is { } advisory)
-            {
-                yield return FindingCatalog.DcsVersion.Create(
-                    advisory.IsCritical ? Severity.Critical : Severity.Warning,
-                    $"the version of {name} has a known defect",
-                    ListAddresses(servers),
-                    $"Upgrade {name} to {advisory.FixedIn} or later.",
-                    command: null
-                ) with
-                {
-                    Detail = $"{servers.Key} {advisory.Defect}",
-                };
-            }
-        }
     }
 
     private IEnumerable<Finding> CheckStorage()

@@ -60,14 +60,4 @@ public enum DcsAvailability
 
 /// <summary>The state of one DCS server.</summary>
 /// <param name="IsHealthy">Whether the server takes part in the quorum; null if that is unknown.</param>
-/// <param name="Version">The version, such as <c>3.5.21</c>; null if it is unknown.</param>
-public sealed record DcsServerState(string Address, bool? IsHealthy, string? Version)
-{
-    /// <summary>The most serious known defect of the version; null if there is none.</summary>
-    public DcsAdvisory? Advisory { get; init; }
-}
-
-/// <summary>A defect that the vendor of the DCS has published.</summary>
-/// <param name="Defect">A clause that continues the product name and version, and cites the source.</param>
-/// <param name="FixedIn">The first version to upgrade to.</param>
-public sealed record DcsAdvisory(string Defect, string FixedIn, bool IsCritical = false);
+public sealed record DcsServerState(string Address, bool? IsHealthy);

@@ -60,11 +60,7 @@ internal sealed class ZooKeeperOperatorDcs : IOperatorDcs
         var isRemote = !options.Servers.All(server => LoopbackHost.Matches(server.IdnHost));
         return new(
             errors.Contains(null) ? DcsAvailability.Available : failure,
-            [
-                .. options.Servers.Zip(errors, (server, error) =>
-                    new DcsServerState(server.Authority, error is null, null)
-                ),
-            ]
+            [.. options.Servers.Zip(errors, (server, error) => new DcsServerState(server.Authority, error is null))]
         )
         {
             Error = (denial ?? errors[0])?.Message ?? "",

@@ -97,7 +97,6 @@ public static class FindingCatalog
     public static readonly FindingKind DcsLatency = Add("dcs_latency", Failover, Risk);
     public static readonly FindingKind DcsRetryTimeout = Add("dcs_retry_timeout", Writes, Setup | Shared);
     public static readonly FindingKind DcsNoRedundancy = Add("dcs_no_redundancy", Failover, Setup | Shared);
-    public static readonly FindingKind DcsVersion = Add("dcs_version", Failover, Setup | Shared | Risk);
     public static readonly FindingKind DcsOpen = Add("dcs_open", Security, Setup | Shared | Decisive);
     public static readonly FindingKind DcsNoTls = Add("dcs_no_tls", Security, Setup | Shared);
 

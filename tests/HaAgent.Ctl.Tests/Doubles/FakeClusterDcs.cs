@@ -34,7 +34,7 @@ internal sealed class FakeClusterDcs : IOperatorDcs
     public WriteOutcome DeleteOutcome { get; set; } = WriteOutcome.Written;
 
     public DcsSurvey Survey { get; set; } =
-        new(DcsAvailability.Available, [.. "abc".Select(name => new DcsServerState($"{name}:2379", true, "3.6.5"))]);
+        new(DcsAvailability.Available, [.. "abc".Select(name => new DcsServerState($"{name}:2379", true))]);
 
     /// <summary>Whether all reads fail.</summary>
     public bool IsUnavailable { get; init; }

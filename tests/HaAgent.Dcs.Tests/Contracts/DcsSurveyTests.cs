@@ -1,7 +1,5 @@
 using System.Text.Json.Nodes;
-using HaAgent.Dcs.Consul.Survey;
 using HaAgent.Dcs.Contracts;
-using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Model.Findings;
 using HaAgent.Testing;
 using HaAgent.Testing.Consul;
@@ -31,7 +29,6 @@ public sealed class DcsSurveyTests
 
         var healthy = await WaitForAsync(survey => survey.Servers.Count(server => server.IsHealthy == true) == 3);
         Assert.Equal(DcsAvailability.Available, healthy.Availability);
-        Assert.All(healthy.Servers, server => Assert.Matches(@"\A[0-9]+\.[0-9]+\.[0-9]+", server.Version));
 
         // Consul's Autopilot soon removes a failed server from the Raft peers.
         await servers.Members[2].KillAsync();
@@ -161,24 +158,6 @@ public sealed class DcsSurveyTests
         Assert.Equal(Severity.Critical, FindFaults(survey, daysLater: 25)[1].Severity);
         Assert.Equal("certificate_expired", FindFaults(survey, daysLater: 30)[1].Id);
     }
-
-    [Theory]
-    [InlineData("1.8.7", "1.8.15")]
-    [InlineData("1.9.8", "1.9.9")]
-    [InlineData("1.10.1", "1.10.2")]
-    [InlineData("1.13.0", "1.13.1")]
-    [InlineData("1.21.5", "1.22.0")]
-    [InlineData("1.21.6+ent", null)]
-    [InlineData("1.22.0", null)]
-    [InlineData("2.0.0", null)]
-    public void NamesTheFixedVersionOfConsul(string version, string? fixedIn) =>
-        Assert.Equal(fixedIn, ConsulSurveyor.FindAdvisory(version)?.FixedIn);
-
-    [Theory]
-    [InlineData("3.5.2", true)]
-    [InlineData("3.5.3", false)]
-    public void RatesTheDataLossOfEtcdAsCritical(string version, bool isCritical) =>
-        Assert.Equal(isCritical, EtcdVersions.FindAdvisory(version)?.IsCritical);
 
     private static Finding[] FindFaults(DcsSurvey survey, int daysLater = 0) =>
         [

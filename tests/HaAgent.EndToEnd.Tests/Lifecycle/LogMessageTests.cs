@@ -11,12 +11,7 @@ namespace HaAgent.EndToEnd.Tests.Lifecycle;
 public class LogMessageTests : ClusterTestBase
 {
     /// <summary>These are true of every test cluster, and are logged some seconds after its start.</summary>
-    private static readonly FindingKind[] SetupFindings =
-    [
-        FindingCatalog.DcsNoRedundancy,
-        FindingCatalog.DcsVersion,
-        FindingCatalog.ArchiveOff,
-    ];
+    private static readonly FindingKind[] SetupFindings = [FindingCatalog.DcsNoRedundancy, FindingCatalog.ArchiveOff];
 
     [Fact]
     public async Task LogsNoWarning_WhenOperationsArePlanned()

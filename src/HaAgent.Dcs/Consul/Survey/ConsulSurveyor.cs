@@ -65,39 +65,10 @@ internal sealed class ConsulSurveyor(ConsulConnection connection, CancellationTo
         };
     }
 
-    /// <summary>Returns the most serious known defect of a version; null if there is none.</summary>
-    /// <remarks>Defects that affect only the service mesh or Consul's web interface are left out.</remarks>
-    internal static DcsAdvisory? FindAdvisory(string version)
-    {
-        const string RaftAccess = "lets client agents use the servers' Raft RPC (HCSEC-2021-22)";
-        return (Version.TryParse(version.Split('-', '+')[0], out var parsed) ? parsed : null) switch
-        {
-            { Major: 1, Minor: 13, Build: 0 } => new(
-                "may be unable to restore the state of an older version when it starts (hashicorp/consul#14107)",
-                "1.13.1",
-                IsCritical: true
-            ),
-            { Major: 1, Minor: 10, Build: < 2 } => new(RaftAccess, "1.10.2"),
-            { Major: 1, Minor: 9, Build: < 9 } => new(RaftAccess, "1.9.9"),
-            { } old when old < new Version(1, 8, 15) => new(RaftAccess, "1.8.15"),
-            { Major: 1 }
-            and ({ Minor: 21, Build: >= 6 } or { Minor: 20, Build: >= 8 } or { Minor: 18, Build: >= 12 }) => null,
-            { Major: 1, Minor: < 22 } => new(
-                "allows a denial of service through the KV API (CVE-2025-11374)",
-                "1.22.0"
-            ),
-            _ => null,
-        };
-    }
-
     private static DcsServerState Describe(string peer, GossipMember[] members)
     {
         var member = members.Where(member => member?.RaftAddress == peer).MaxBy(member => member.Status == AliveStatus);
-        var version = member?.Tags.GetValueOrDefault("build")?.Split(':')[0];
-        return new DcsServerState(peer, member is null ? null : member.Status == AliveStatus, version)
-        {
-            Advisory = version is null ? null : FindAdvisory(version),
-        };
+        return new DcsServerState(peer, member is null ? null : member.Status == AliveStatus);
     }
 
     private async Task<bool> AcceptsAnonymousWritesAsync(ConsulOptions options)

@@ -44,7 +44,7 @@ internal sealed class EtcdSurveyor(EtcdOptions options, TimeProvider clock, Canc
         var servers =
             voters.Count > 0
                 ? voters.Select(member => Describe(member, probes))
-                : probes.Select(probe => Describe(probe.Url.Authority, probe, isHealthy: null));
+                : probes.Select(probe => new DcsServerState(probe.Url.Authority, IsHealthy: null));
         var urls = voters.SelectMany(GetClientUrls).Concat(configured);
         return new DcsSurvey(availability, [.. servers])
         {
@@ -126,14 +126,8 @@ internal sealed class EtcdSurveyor(EtcdOptions options, TimeProvider clock, Canc
             { HasResponded: true } when GetAvailability(probes) == DcsAvailability.NoQuorum => null,
             _ => probe.Read.IsOk,
         };
-        return Describe(probe?.Url.Authority ?? urls.FirstOrDefault()?.Authority ?? $"{member.ID:x}", probe, isHealthy);
+        return new(probe?.Url.Authority ?? urls.FirstOrDefault()?.Authority ?? $"{member.ID:x}", isHealthy);
     }
-
-    private static DcsServerState Describe(string address, EndpointProbe? probe, bool? isHealthy) =>
-        new(address, isHealthy, probe?.Status?.Version)
-        {
-            Advisory = probe?.Status is { } status ? EtcdVersions.FindAdvisory(status.Version) : null,
-        };
 
     private async Task<EndpointProbe> ProbeAsync(Uri url)
     {
