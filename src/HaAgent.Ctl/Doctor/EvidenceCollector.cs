@@ -58,7 +58,7 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
             .. findings,
             .. (await dcsCheck).Where(finding => !isDcsChecked || IsSplit(finding)),
             .. MemberComparison.CompareClocks(members),
-            .. MemberComparison.CompareParameters(members, Commands),
+            .. MemberComparison.CompareParameters(members),
             .. MemberComparison.CompareHbaRules(members),
         ];
         return new(
@@ -114,7 +114,7 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
     /// <summary>The members disagree for a moment while the leader changes, so the DCS is read again.</summary>
     private async Task<IEnumerable<Finding>> CompareLeadersAsync(ClusterSurvey survey, MemberEvidence[] members) =>
         (await TryReadAsync()).Cluster?.LeaderName == survey.Cluster.LeaderName
-            ? MemberComparison.CompareLeaders(members, survey.Cluster.LeaderName, Commands)
+            ? MemberComparison.CompareLeaders(members, survey.Cluster.LeaderName)
             :
             [
                 FindingCatalog.NotChecked.Unknown(

@@ -11,19 +11,15 @@ internal static partial class MemberComparison
     private static readonly TimeSpan WarningSkew = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan CriticalSkew = TimeSpan.FromMinutes(1);
 
-    public static IEnumerable<Finding> CompareLeaders(
-        IReadOnlyList<MemberEvidence> members,
-        NodeName leader,
-        AdviceCommands commands
-    ) =>
+    public static IEnumerable<Finding> CompareLeaders(IReadOnlyList<MemberEvidence> members, NodeName leader) =>
         from member in members
         let seen = member.Diagnosis?.Leader
         where seen is not null && seen != leader.Value
-        let finding = FindingCatalog.LeaderMismatch.Critical(
+        let finding = FindingCatalog.DcsSplit.Critical(
             "the member sees another leader than the DCS shows",
             $"\"{seen}\" instead of \"{leader.Value}\"",
             "Check that the member reaches the same DCS, with the same namespace.",
-            commands.Why()
+            command: null
         )
         select finding.About(member.Name);
 
@@ -56,7 +52,7 @@ internal static partial class MemberComparison
         }
     }
 
-    public static IEnumerable<Finding> CompareParameters(IReadOnlyList<MemberEvidence> members, AdviceCommands commands)
+    public static IEnumerable<Finding> CompareParameters(IReadOnlyList<MemberEvidence> members)
     {
         var servers = members
             .Where(member => member.Diagnosis?.Parameters is not null && !member.Record.Tags.NoFailover)
@@ -75,14 +71,14 @@ internal static partial class MemberComparison
                 server => server.Key
             )
             where values.Count > 1
-            select FindingCatalog.ParameterDrift.Warning(
+            select FindingCatalog.MemberDrift.Warning(
                 $"{name} differs between the members",
                 string.Join(
                     "; ",
                     values.Select(value => $"{PrintableText.Excerpt(value.Key)} on {string.Join(", ", value)}")
                 ),
                 "Remove it from the local files and from ALTER SYSTEM. If it is needed, set it for the cluster.",
-                commands.EditConfig()
+                command: null
             );
     }
 
@@ -93,7 +89,7 @@ internal static partial class MemberComparison
             .ToLookup(member => member.Diagnosis!.Parameters!.HbaDigest, member => member.Name);
         if (groups.Count > 1)
         {
-            yield return FindingCatalog.HbaDrift.Warning(
+            yield return FindingCatalog.MemberDrift.Warning(
                 "pg_hba.conf differs between the members, so a failover may lock clients out",
                 string.Join("; ", groups.Select(group => $"one version on {string.Join(", ", group)}")),
                 "Give all members the same rules, and reload their servers.",

@@ -44,7 +44,7 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
                 )
                 .WithDetail(survey.Error),
             DcsAvailability.Denied => FindingCatalog
-                .DcsDenied.Warning(
+                .DcsConnection.Warning(
                     $"{name} rejects the credentials, or denies access to the keys",
                     $"Correct the credentials in the configuration file, or their permissions in {name}.",
                     command: null
@@ -108,9 +108,9 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
             );
         }
 
-        if (survey.QuotaUsage > MaxQuotaUsage)
+        if (survey.QuotaUsage > MaxQuotaUsage && !survey.Alarms.Contains("NOSPACE"))
         {
-            yield return FindingCatalog.DcsQuota.Warning(
+            yield return FindingCatalog.DcsAlarm.Warning(
                 $"the database of {name} is close to its quota",
                 $"{(int)(survey.QuotaUsage * 100)}% is used",
                 CompactAdvice,

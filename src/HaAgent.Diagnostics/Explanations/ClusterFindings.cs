@@ -44,7 +44,7 @@ public static class ClusterFindings
             .. CheckOperation(survey),
         ];
         return findings
-            .Where(finding => !IsRefuted(finding, survey.Reports))
+            .Where(finding => !IsRefuted(finding, survey.Reports) && !IsReportedBetter(finding, survey))
             .Select(finding =>
                 IsPartOfCreation(finding, survey) ? finding with { Severity = Severity.Unknown } : finding
             );
@@ -53,7 +53,6 @@ public static class ClusterFindings
     /// <inheritdoc cref="ClusterExplainer.ExplainWithoutDcs"/>
     public static IEnumerable<Finding> FindWithoutDcs(string scope, string error, IReadOnlyList<MemberReport> reports)
     {
-        var commands = new AdviceCommands(scope, NodeName.None);
         var isOnlyFromHere =
             reports.Count > 0
             && reports.All(report =>
@@ -67,17 +66,17 @@ public static class ClusterFindings
                 "several members run as primary",
                 string.Join(", ", primaries.Select(report => report.Name)),
                 "Stop the writes on all but the last leader, and save their data.",
-                commands.Why()
+                command: null
             ),
             _ when ClusterExplainer.ShowsNoPrimary(reports) => FindingCatalog.NoPrimary.Critical(
                 "no member runs as primary",
                 "Restore the DCS. The members then elect a leader.",
-                commands.Why()
+                command: null
             ),
             _ => FindingCatalog.NoPrimary.Unknown(
                 "no primary is known",
                 "Ask the agents from a database host, with the configuration file of its agent.",
-                commands.Why()
+                command: null
             ),
         };
         return
@@ -115,6 +114,13 @@ public static class ClusterFindings
     private static bool IsRefuted(Finding finding, IEnumerable<MemberReport> reports) =>
         finding.Kind == FindingCatalog.HostDown
         && reports.Any(report => report.Name.Value == finding.Member && report.Error is null);
+
+    /// <summary>A member that reports a finding itself knows the cause, which its status does not show.</summary>
+    private static bool IsReportedBetter(Finding finding, ClusterSurvey survey)
+    {
+        var reported = survey.GetReport(new(finding.Member ?? "")).Findings ?? [];
+        return !reported.Contains(finding) && reported.Any(own => own.Key == finding.Key && own.IsFault);
+    }
 
     /// <summary>
     /// Returns whether a fault only means that the cluster or a replica is still being created. If the creation fails,
@@ -170,21 +176,12 @@ public static class ClusterFindings
         foreach (var name in survey.FindMissingMembers())
         {
             var finding = FindingCatalog.MemberMissing.Warning(
-                "the agent is down or cannot reach the DCS",
+                "the agent is stopped, hangs, or cannot reach the DCS",
                 "its member key is gone",
-                "Start the agent on its host. If the member was removed, run haagentctl forget.",
-                AdviceCommands.StartAgent()
+                "Check the agent on its host, and start it if it is stopped. If the member was removed, run haagentctl forget.",
+                AdviceCommands.ShowAgentStatus()
             );
             yield return finding.About(name);
-        }
-
-        if (survey.Cluster.Failover is { IsPresent: true, IsScheduled: false } request)
-        {
-            yield return FindingCatalog.LeaderChangePending.Warning(
-                $"a {request.Action} has been requested and has not finished",
-                "If this lasts, see what the members are waiting for.",
-                commands.Why()
-            );
         }
     }
 
@@ -256,7 +253,7 @@ public static class ClusterFindings
                 FindingCatalog.SingleMember.Warning(
                     "the cluster has only one member",
                     "Configure and start the agent on another host.",
-                    AdviceCommands.StartAgent()
+                    command: null
                 ),
             ];
         }
@@ -284,7 +281,7 @@ public static class ClusterFindings
             return kind.Warning(
                 $"no member would be promoted, because {FailoverForecast.QuorumLoss}",
                 "Run a majority of the DCS servers on other hosts than the leader's.",
-                survey.GetCommands(NodeName.None).Why()
+                command: null
             );
         }
 
@@ -413,7 +410,7 @@ public static class ClusterFindings
             .ToLookup(report => report.ServerVersion, report => report.Name);
         if (versions.Count > 1)
         {
-            yield return FindingCatalog.VersionDrift.Warning(
+            yield return FindingCatalog.MemberDrift.Warning(
                 "the version of PostgreSQL differs between the members",
                 string.Join("; ", versions.Select(version => $"{version.Key} on {string.Join(", ", version)}")),
                 "Finish the minor upgrade.",

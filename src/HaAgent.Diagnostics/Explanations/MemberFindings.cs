@@ -45,13 +45,8 @@ internal static class MemberFindings
     private static Finding? CheckState(AdviceCommands commands, MemberReport report) =>
         report switch
         {
-            { Error: { } error } => FindingCatalog.MemberUnreachable.Critical(
-                "the agent does not respond on its REST port",
-                error.TrimEnd('.'),
-                "Start the agent. If it runs, check the network and restapi.connect_address.",
-                AdviceCommands.StartAgent()
-            ),
-            { Knowledge.IsLoopStalled: true } => FindingCatalog.LoopStalled.Critical(
+            { Error: { } error } => ReportUnreachable(error),
+            { Knowledge.IsLoopStalled: true } => FindingCatalog.MemberUnreachable.Critical(
                 "the agent responds, but its HA loop has stopped",
                 "Restart the agent. This also restarts PostgreSQL, and can cause a failover.",
                 AdviceCommands.RestartAgentAndServer()
@@ -76,6 +71,34 @@ internal static class MemberFindings
             _ => null,
         };
 
+    /// <summary>Only a refused connection shows a stopped agent. Starting a slow one would change nothing.</summary>
+    private static Finding ReportUnreachable(string error)
+    {
+        var kind = FindingCatalog.MemberUnreachable;
+        var evidence = error.TrimEnd('.');
+        return ConnectionFailure.Classify(error) switch
+        {
+            var failure when failure == ConnectionFailure.Refused => kind.Critical(
+                "the agent does not listen on its REST port",
+                evidence,
+                "Start the agent. If it runs, check the firewall and restapi.connect_address.",
+                AdviceCommands.StartAgent()
+            ),
+            var failure when failure == ConnectionFailure.TimedOut => kind.Critical(
+                "the agent does not respond in time; it is slow or hangs, or its host is down or cut off",
+                evidence,
+                "Check the host, its load and the network.",
+                AdviceCommands.ShowAgentStatus()
+            ),
+            _ => kind.Critical(
+                "the REST API of the agent cannot be used",
+                evidence,
+                "Check the network, restapi.connect_address and the TLS settings.",
+                command: null
+            ),
+        };
+    }
+
     private static Finding? CheckReplay(AdviceCommands commands, PeerResponse.Answered answer)
     {
         var backlog = answer.Replayed.IsKnown ? answer.Position.AheadOf(answer.Replayed).Value : 0;
@@ -88,7 +111,7 @@ internal static class MemberFindings
                 "Resume it, unless it was paused on purpose.",
                 commands.Query("SELECT pg_wal_replay_resume()")
             ),
-            { Tags.NoFailover: false } when backlog > MaxUnreplayedBytes => FindingCatalog.ReplayLag.Warning(
+            { Tags.NoFailover: false } when backlog > MaxUnreplayedBytes => FindingCatalog.ReplicationLag.Warning(
                 "WAL replay is behind, which would delay a promotion",
                 evidence,
                 "Check the member's disks and load, and what replay is waiting for.",
@@ -112,7 +135,7 @@ internal static class MemberFindings
                 "Stop the writes on this member, and save its data. Resuming a paused cluster demotes it.",
                 commands.Why()
             ),
-            { IsWalReceiverHung: true } => FindingCatalog.WalReceiverHung.Warning(
+            { IsWalReceiverHung: true } => FindingCatalog.NotStreaming.Warning(
                 "the WAL receiver hangs",
                 behind,
                 "Restart the member, which ends its sessions. If this recurs, check the disk of pg_wal.",

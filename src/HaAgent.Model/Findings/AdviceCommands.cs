@@ -16,6 +16,8 @@ public sealed class AdviceCommands(string scope, NodeName member)
 
     public static string ShowAgentLog() => "journalctl -u haagent -n 100";
 
+    public static string ShowAgentStatus() => "systemctl status haagent";
+
     public static string StartAgent() => "systemctl start haagent";
 
     public static string Promote(string pgCtl, string dataDirectory) =>
@@ -56,9 +58,6 @@ public sealed class AdviceCommands(string scope, NodeName member)
     public static string ShowIpAddresses() => "ip address show";
 
     public static string ProbeServer(string url) => $"pg_isready -d {ShellArguments.Quote(url)}";
-
-    /// <summary>Shows the certificate without verifying it, because curl does not know the cluster's CA.</summary>
-    public static string ProbeApi(string url) => $"curl -vk -m 5 --url {ShellArguments.Quote(url)}";
 
     /// <summary>Returns whether a command works only on a host with systemd.</summary>
     public static bool NeedsSystemd(string? command) =>

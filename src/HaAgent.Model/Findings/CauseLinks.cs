@@ -6,7 +6,7 @@ namespace HaAgent.Model.Findings;
 internal static class CauseLinks
 {
     /// <summary>The failed logins of the roles in <c>postgresql.authentication</c>.</summary>
-    public static readonly FindingKind[] AgentLogins = [ReplicationLogin, FailoverLogin, RewindLogin, ServerLogin];
+    public static readonly FindingKind[] AgentLogins = [ReplicationLogin, RewindLogin, ServerLogin];
 
     private static readonly FindingKind[] ClientLogins = [LoginsRefused, PoolerNoServer, ClientLogin, PoolerErrors];
 
@@ -44,7 +44,6 @@ internal static class CauseLinks
             NotCandidate,
         ],
         [MemberMissing] = [NoPrimary, NoFailoverCandidate, SlotRetainsWal, CommitsBlocked, NoSyncStandby],
-        [LoopStalled] = [NotCandidate, HaProxyNoPrimary, ClientAddressDown],
         [ServerDown] =
         [
             NoPrimary,
@@ -56,8 +55,7 @@ internal static class CauseLinks
             HaProxyNoPrimary,
             ClientAddressDown,
         ],
-        [ReplayPaused] = [NotStreaming, ReplayLag, NotCandidate, ReplicationStalled, CommitsBlocked],
-        [WalReceiverHung] = [NotCandidate, CommitsBlocked],
+        [ReplayPaused] = [NotStreaming, ReplicationLag, NotCandidate, CommitsBlocked],
         [NotStreaming] =
         [
             NotCandidate,
@@ -73,9 +71,8 @@ internal static class CauseLinks
         [DcsServerDown] = [NoFailoverCandidate],
         [DcsNoQuorum] = [DcsUnreachable],
         [DcsConnection] = [DcsUnreachable, MemberMissing],
-        [DcsDenied] = [DcsUnreachable],
-        [DcsAlarm] = [DcsUnreachable, DcsQuota, MemberMissing, NoPrimary],
-        [DcsLatency] = [DcsUnreachable, TimingMargin],
+        [DcsAlarm] = [DcsUnreachable, MemberMissing, NoPrimary],
+        [DcsLatency] = [DcsUnreachable],
         [ReadOnly] = [WritesRefused, ClientLogin],
         [ReadOnlyDefault] = [WritesRefused, ClientLogin],
         [CommitsWaiting] = [LockQueue, ConnectionsExhausted, PoolerClientsWaiting],
@@ -116,30 +113,13 @@ internal static class CauseLinks
         [ChecksumFailure] = [DataCorrupt],
         [SlotFillsDisk] = [DiskSpace],
         [SlotLost] = [NotStreaming, WalRemoved, ReplicationFailed],
-        [ReplicationLimit] = [ReplicationFailed, ReplicationLogin, NotStreaming, ReplicationStalled, RepairFailing],
-        [ReplayBlocked] =
-        [
-            ReplayLag,
-            ReplicationLag,
-            ReplicationFailed,
-            NotStreaming,
-            NotCandidate,
-            ReplicationStalled,
-            CommitsBlocked,
-        ],
-        [DelayedCandidate] = [ReplayLag],
-        [ReplayDelayed] = [NotStreaming, ReplicationStalled],
+        [ReplicationLimit] = [ReplicationFailed, ReplicationLogin, NotStreaming, RepairFailing],
+        [ReplayBlocked] = [ReplicationLag, ReplicationFailed, NotStreaming, NotCandidate, CommitsBlocked],
+        [DelayedCandidate] = [ReplicationLag],
+        [ReplayDelayed] = [NotStreaming],
         [ArchiveFailing] = [DiskSpace],
-        [UpstreamUnreachable] =
-        [
-            NotStreaming,
-            ReplicationFailed,
-            ReplicationLag,
-            PeerUnreachable,
-            ReplicationStalled,
-            RepairFailing,
-        ],
-        [ReplicationLogin] = [NotStreaming, ReplicationFailed, FailoverLogin, ReplicationStalled, RepairFailing],
+        [UpstreamUnreachable] = [NotStreaming, ReplicationFailed, ReplicationLag, PeerUnreachable, RepairFailing],
+        [ReplicationLogin] = [NotStreaming, ReplicationFailed, RepairFailing],
         [PoolerDown] = [HaProxyNoPrimary, FloatingIpNotListening, ClientAddressDown],
         [PoolerLogin] = [HaProxyNoPrimary],
         [PoolerNotRepointed] = [PoolerNotFollowing, HaProxyNoPrimary],
@@ -184,14 +164,13 @@ internal static class CauseLinks
             DcsConnection,
             PeerUnreachable,
             ReplicationLogin,
-            FailoverLogin,
             RewindLogin,
             LoginsRefused,
             PoolerErrors,
             ClientLogin,
         ],
         [ElectionBlocked] = [NoPrimary, NotCandidate],
-        [BootstrapPaused] = [NoPrimary, ServerDown, ReplayPaused, NotCandidate, StartupStalled],
+        [BootstrapPaused] = [NoPrimary, ServerDown, ReplayPaused, NotCandidate, StartFailed],
         [WriteFault] =
         [
             ServerDown,
@@ -205,20 +184,16 @@ internal static class CauseLinks
         ],
         [PromotionDelayed] = [NoPrimary, NotCandidate],
         [StartFailed] = [ServerDown, ServerError],
-        [StartupStalled] = [ServerDown],
         [CommitsBlocked] = [CommitsWaiting, PoolerClientsWaiting],
         [NoSyncStandby] = [CommitsWaiting, NoFailoverCandidate],
         [WalSenderFrozen] = [NotStreaming],
-        [ReplicationStalled] = [NotStreaming],
         [NewerHistory] = [ServerDown, NotStreaming, NotCandidate, WalMismatch],
         [DataUnusable] = [ServerDown, NotStreaming, NotCandidate, WalMismatch, ReplicationFailed],
-        [WalNotSaved] = [ServerDown, NotCandidate],
         [RepairFailing] = [ServerDown, NotCandidate],
-        [CannotLead] = [NotCandidate],
         [DcsAbandoned] = [ServerDown, NotCandidate],
-        [WalRemoved] = [ReplicationStalled, StartupStalled, NotStreaming, ServerDown],
-        [WalMismatch] = [NoFailoverCandidate, ReplicationStalled, StartupStalled, NotStreaming, ServerDown],
-        [ReplicationFailed] = [ReplicationStalled, StartupStalled, NotStreaming, ServerDown],
+        [WalRemoved] = [StartFailed, NotStreaming, ServerDown],
+        [WalMismatch] = [NoFailoverCandidate, StartFailed, NotStreaming, ServerDown],
+        [ReplicationFailed] = [StartFailed, NotStreaming, ServerDown],
         [ServerError] = [ServerDown],
         [ServerCrashed] = [ServerDown],
         [LoginsRefused] = [PoolerNoServer, PoolerErrors, ClientLogin],

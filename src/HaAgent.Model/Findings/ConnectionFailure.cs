@@ -8,6 +8,18 @@ public sealed record ConnectionFailure(string Cause, string Advice, bool IsUnrea
     private const string Listener = "Check that the service runs, the address on which it listens, and the firewall.";
     private const string Role = "Check the role on the primary, and postgresql.authentication on this member.";
 
+    public static readonly ConnectionFailure Refused = new(
+        "the connection is refused (no server listens, or a firewall rejects it)",
+        Listener,
+        IsUnreachable: true
+    );
+
+    public static readonly ConnectionFailure TimedOut = new(
+        "the connection times out (a firewall drops packets, or the host is down or hangs)",
+        Network,
+        IsUnreachable: true
+    );
+
     /// <summary>The first match wins. The numbers are SQLSTATE codes, which do not depend on the language.</summary>
     private static readonly (string[] Phrases, ConnectionFailure Failure)[] Known =
     [
@@ -20,16 +32,13 @@ public sealed record ConnectionFailure(string Cause, string Advice, bool IsUnrea
             new("the role lacks a privilege", "Grant it EXECUTE on pg_ls_dir, pg_stat_file and pg_read_binary_file.")
         ),
         (["DNS lookup", "SRV lookup"], new("the host name is not resolved", "Check the name and DNS.", true)),
-        (["refused"], new("the connection is refused (no server listens, or a firewall rejects it)", Listener, true)),
+        (["refused"], Refused),
         (["No route", "is unreachable"], new("there is no route to the host", Network, true)),
         (
             ["TLS ", "SSL ", "certificate", "certfile"],
             new("TLS fails", "Check the certificates and TLS settings on both sides.")
         ),
-        (
-            ["timed out", "timeout", "deadline", "in time", "within"],
-            new("the connection times out (a firewall drops packets, or the host is down or hangs)", Network, true)
-        ),
+        (["timed out", "timeout", "deadline", "in time", "within"], TimedOut),
     ];
 
     public static ConnectionFailure Classify(string error) =>

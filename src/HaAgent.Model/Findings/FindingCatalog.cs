@@ -20,21 +20,16 @@ public static class FindingCatalog
     // The state of the cluster, which follows from the DCS and from the reports of all members.
     public static readonly FindingKind NoFailoverCandidate = Add("no_failover_candidate", Failover, Decisive);
     public static readonly FindingKind PrimaryWithoutLock = Add("primary_without_lock", Writes, Risk);
-    public static readonly FindingKind LeaderMismatch = Add("leader_mismatch", Failover, Risk);
     public static readonly FindingKind HostDown = Add("host_down", Failover);
     public static readonly FindingKind MemberUnreachable = Add("member_unreachable", Writes, Risk);
     public static readonly FindingKind MemberMissing = Add("member_missing", Failover);
-    public static readonly FindingKind LoopStalled = Add("loop_stalled", Writes, Risk);
     public static readonly FindingKind ServerDown = Add("server_down", Writes, InTable);
     public static readonly FindingKind ReplayPaused = Add("replay_paused", Failover);
-    public static readonly FindingKind WalReceiverHung = Add("wal_receiver_hung", Failover);
     public static readonly FindingKind NotStreaming = Add("not_streaming", Failover);
     public static readonly FindingKind CascadeCycle = Add("cascade_cycle", Failover);
     public static readonly FindingKind ReplicationLag = Add("replication_lag", Failover);
-    public static readonly FindingKind ReplayLag = Add("replay_lag", Failover);
     public static readonly FindingKind NotCandidate = Add("not_candidate", Failover);
     public static readonly FindingKind Paused = Add("paused", Failover, Decisive | InTable);
-    public static readonly FindingKind LeaderChangePending = Add("leader_change_pending", Failover, InTable);
     public static readonly FindingKind SingleMember = Add("single_member", Failover, Setup | Decisive);
     public static readonly FindingKind OperationFailed = Add("operation_failed", Failover);
     public static readonly FindingKind PendingRestart = Add("pending_restart", Failover, InTable);
@@ -46,27 +41,20 @@ public static class FindingCatalog
     public static readonly FindingKind WriteFault = Add("write_fault", Writes);
     public static readonly FindingKind PromotionDelayed = Add("promotion_delayed", Writes);
     public static readonly FindingKind StartFailed = Add("start_failed", Writes);
-    public static readonly FindingKind StartupStalled = Add("startup_stalled", Writes);
     public static readonly FindingKind WorkStalled = Add("work_stalled", Failover);
     public static readonly FindingKind CommitsBlocked = Add("commits_blocked", Writes, Shared);
     public static readonly FindingKind NoSyncStandby = Add("no_sync_standby", Failover, Shared);
-    public static readonly FindingKind StandbyNameAmbiguous = Add("standby_name_ambiguous", Failover);
     public static readonly FindingKind WalSenderFrozen = Add("wal_sender_frozen", Failover);
-    public static readonly FindingKind ReplicationStalled = Add("replication_stalled", Failover);
     public static readonly FindingKind NewerHistory = Add("newer_history", Failover);
     public static readonly FindingKind DataUnusable = Add("data_unusable", Failover);
     public static readonly FindingKind RepairFailing = Add("repair_failing", Failover);
-    public static readonly FindingKind WalNotSaved = Add("wal_not_saved", Failover);
-    public static readonly FindingKind CannotLead = Add("cannot_lead", Failover);
     public static readonly FindingKind DcsAbandoned = Add("dcs_abandoned", Writes);
     public static readonly FindingKind GuardMissing = Add("guard_missing", Failover, Risk);
-    public static readonly FindingKind TimingMargin = Add("timing_margin", Writes);
-    public static readonly FindingKind TimingBlocked = Add("timing_blocked", Failover, Shared | InTable);
+    public static readonly FindingKind TimingBlocked = Add("timing_blocked", Failover, Setup | Shared);
     public static readonly FindingKind EarlyTakeover = Add("early_takeover", Failover, Shared);
     public static readonly FindingKind SettingInvalid = Add("setting_invalid", Failover, InTable);
     public static readonly FindingKind ReloadRejected = Add("reload_rejected", Failover);
     public static readonly FindingKind ArchiveIncomplete = Add("archive_incomplete", Restore);
-    public static readonly FindingKind SlotUnused = Add("slot_unused", Failover);
     public static readonly FindingKind SlotNotReady = Add("slot_not_ready", Failover);
     public static readonly FindingKind SlotRecreated = Add("slot_recreated", Failover, Risk | InTable);
 
@@ -88,14 +76,11 @@ public static class FindingCatalog
     public static readonly FindingKind DcsRecordUnreadable = Add("dcs_record_unreadable", Failover, InTable);
     public static readonly FindingKind DcsNoQuorum = Add("dcs_no_quorum", Failover);
     public static readonly FindingKind DcsConnection = Add("dcs_connection", Failover);
-    public static readonly FindingKind DcsDenied = Add("dcs_denied", Failover);
     public static readonly FindingKind DcsSplit = Add("dcs_split", Failover, Shared | Risk);
     public static readonly FindingKind DcsReplaced = Add("dcs_replaced", Failover, Shared | Risk);
     public static readonly FindingKind DcsAlarm = Add("dcs_alarm", Failover, Shared);
-    public static readonly FindingKind DcsQuota = Add("dcs_quota", Failover, Shared);
     public static readonly FindingKind DcsServerDown = Add("dcs_server_down", Failover, Shared);
     public static readonly FindingKind DcsLatency = Add("dcs_latency", Failover, Risk);
-    public static readonly FindingKind DcsRetryTimeout = Add("dcs_retry_timeout", Writes, Setup | Shared);
     public static readonly FindingKind DcsNoRedundancy = Add("dcs_no_redundancy", Failover, Setup | Shared);
     public static readonly FindingKind DcsOpen = Add("dcs_open", Security, Setup | Shared | Decisive);
     public static readonly FindingKind DcsNoTls = Add("dcs_no_tls", Security, Setup | Shared);
@@ -152,10 +137,8 @@ public static class FindingCatalog
     public static readonly FindingKind UpstreamUnreachable = Add("upstream_unreachable", Failover);
     public static readonly FindingKind ReplicationLogin = Add("replication_login", Failover);
     public static readonly FindingKind PeerUnreachable = Add("peer_unreachable", Failover);
-    public static readonly FindingKind FailoverLogin = Add("failover_login", Failover);
     public static readonly FindingKind RewindLogin = Add("rewind_login", Failover);
     public static readonly FindingKind RewindUnusable = Add("rewind_unusable", Failover, Setup);
-    public static readonly FindingKind PeerNoTls = Add("peer_no_tls", Failover);
     public static readonly FindingKind DnsLookup = Add("dns_lookup", Failover);
 
     // The paths of the applications.
@@ -204,9 +187,7 @@ public static class FindingCatalog
     public static readonly FindingKind PostgresNoTls = Add("postgres_no_tls", Security, Setup);
 
     // The differences between the members.
-    public static readonly FindingKind VersionDrift = Add("version_drift", Failover);
-    public static readonly FindingKind ParameterDrift = Add("parameter_drift", Failover);
-    public static readonly FindingKind HbaDrift = Add("hba_drift", Failover);
+    public static readonly FindingKind MemberDrift = Add("member_drift", Failover);
     public static readonly FindingKind ClockSkew = Add("clock_skew", Failover, Risk);
 
     /// <summary>All kinds. Findings that are equally urgent are listed in this order.</summary>

@@ -182,7 +182,7 @@ internal static class NodeProblem
         // With a longer ttl, a restart of the DCS should not cause an alert, so the warning is only logged.
         if (view.State.Dcs.ShortTiming.IsActive && view.State.Housekeeping.MarginProblem is { } margin)
         {
-            yield return TimingMargin.Warning(margin, "Reduce the load, or raise ttl.", commands.EditConfig());
+            yield return DcsLatency.Warning(margin, "Reduce the load, or raise ttl.", command: null);
         }
 
         if (view.HasGuardFailedToStart())
@@ -307,7 +307,7 @@ internal static class NodeProblem
 
         if (!view.IsRunning() && EarlyTakeoverPolicy.CheckDeposed(view) is { } deposed)
         {
-            return Report(view, CannotLead, deposed, view.Self);
+            return Report(view, NotCandidate, deposed, view.Self);
         }
 
         if (!view.IsLeaderlessFor(NormalElectionTime))
@@ -358,7 +358,7 @@ internal static class NodeProblem
             return ElectionBlocked.Critical(
                 "the DCS was restored or wiped: waiting up to one ttl for the primary to reclaim the leader lock",
                 "Wait for that time.",
-                new AdviceCommands(view.Scope, view.Self).Why()
+                command: null
             );
         }
 
@@ -464,7 +464,7 @@ internal static class NodeProblem
         if (view.Postgres.IsWalSaveBlocked && !view.IsRunning())
         {
             const string Cause = "the repair waits, because it would destroy WAL that cannot be saved";
-            return AskOperator(view, WalNotSaved, Cause, Waits.UnsavedWal, view.Self);
+            return AskOperator(view, RepairFailing, Cause, Waits.UnsavedWal, view.Self);
         }
 
         return DescribeFailingRepair(view) is { } cause
@@ -504,7 +504,7 @@ internal static class NodeProblem
 
         if (view.State.Data.Damage is { } damage)
         {
-            return ReplicationStalled.Warning(
+            return DataUnusable.Warning(
                 $"the local WAL is damaged at {damage.Lsn}",
                 "Check the disks. If the agent cannot fetch that WAL again, rebuild this member.",
                 commands.Reinit(fromLeader: false)
@@ -514,15 +514,13 @@ internal static class NodeProblem
         if (IncompleteRecord.FindAwaited(view) is { } record)
         {
             var cause = $"PostgreSQL cannot stream until it is restarted to skip an incomplete WAL record at {record}";
-            return ReplicationStalled.Warning(cause, "Restart it, unless the agent does.", commands.Restart());
+            return NotStreaming.Warning(cause, "Restart it, unless the agent does.", commands.Restart());
         }
 
         const string Advice = "Check the upstream server and restore_command.";
         if (StalledStartup.Describe(view) is { } stalled)
         {
-            return StartupStalled
-                .Critical(stalled, Advice, AdviceCommands.ShowAgentLog())
-                .ForRole(!view.HasOtherLeader());
+            return StartFailed.Critical(stalled, Advice, AdviceCommands.ShowAgentLog()).ForRole(!view.HasOtherLeader());
         }
 
         if (
@@ -531,7 +529,7 @@ internal static class NodeProblem
             && view.Sql() is not { IsStreaming: true }
         )
         {
-            return ReplicationStalled.Warning(
+            return NotStreaming.Warning(
                 $"no WAL has arrived after {stall.Position}",
                 Advice,
                 AdviceCommands.ShowAgentLog()
@@ -539,7 +537,7 @@ internal static class NodeProblem
         }
 
         return Disqualification.Find(view) is { Id: ReasonId.WatchdogUnusable or ReasonId.UnsupportedSettings } reason
-            ? Report(view, CannotLead, reason, view.Self)
+            ? Report(view, NotCandidate, reason, view.Self)
             : null;
     }
 
@@ -547,7 +545,7 @@ internal static class NodeProblem
     {
         if (view.HasLease() && view.State.Replication.Distrusted.Problem is { } problem)
         {
-            return ReportSenders(StandbyNameAmbiguous, $"{problem}; that name cannot be a synchronous standby");
+            return ReportSenders(NoSyncStandby, $"{problem}; that name cannot be a synchronous standby");
         }
 
         if (FrozenWalSenders.FindWithStalePriority(view) is { } frozen)
@@ -597,11 +595,13 @@ internal static class NodeProblem
             where view.State.Housekeeping.UnmanagedSlots.IsUnused(view, slot)
             select slot.Name;
         return unused.ToList() is [var first, ..] names
-            ? SlotUnused.Warning(
-                $"unused replication slots retain WAL on this standby: {string.Join(", ", names)}",
-                "Drop each that no consumer will need. The command drops the first, and the position in it is lost.",
-                commands.Query($"SELECT pg_catalog.pg_drop_replication_slot('{first}')")
-            )
+            ? SlotRetainsWal
+                .Warning(
+                    $"unused replication slots retain WAL on this standby: {string.Join(", ", names)}",
+                    "Drop each that no consumer will need. The command drops the first, and the position in it is lost.",
+                    commands.Query($"SELECT pg_catalog.pg_drop_replication_slot('{first}')")
+                )
+                .ForRole(isLeader: false)
             : null;
     }
 

@@ -35,7 +35,7 @@ public sealed class WhyCommandTests : IAsyncDisposable
         Assert.Equal(
             """
             n0 is the leader, with asynchronous replication.
-            WARNING    member_unreachable [n2]: the agent does not respond on its REST port (Connection refused (127.0.0.1:1))
+            WARNING    member_unreachable [n2]: the agent does not listen on its REST port (Connection refused (127.0.0.1:1))
               advice   Start the agent. If it runs, check the network and restapi.connect_address.
               run      systemctl start haagent
               see      docs/reference/findings.md#member_unreachable

@@ -106,7 +106,7 @@ public class DoctorCommandTests
         var result = await RunJsonAsync();
 
         Assert.Equal(2, result.ExitCode);
-        Assert.Equal(["critical leader_mismatch n1", "warning member_missing gone"], GetSubjects(result));
+        Assert.Equal(["critical dcs_split n1", "warning member_missing gone"], GetSubjects(result));
     }
 
     [Fact]

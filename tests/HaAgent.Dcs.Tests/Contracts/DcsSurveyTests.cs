@@ -120,7 +120,7 @@ public sealed class DcsSurveyTests
             );
 
         Assert.True(Assert.Single((await LogInAsync("right")).Servers).IsHealthy);
-        Assert.Equal("dcs_denied", Assert.Single(FindFaults(await LogInAsync("wrong"))).Id);
+        Assert.Matches("^dcs_connection: .*credentials", $"{Assert.Single(FindFaults(await LogInAsync("wrong")))}");
     }
 
     [Fact]

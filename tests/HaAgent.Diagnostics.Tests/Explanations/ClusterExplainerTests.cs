@@ -247,7 +247,7 @@ public class ClusterExplainerTests
     {
         var survey = Healthy().Behind("b", 100).WithAnswer("b", answer => answer with { IsWalReceiverHung = true });
         Assert.Equal(
-            ["wal_receiver_hung [b]: the WAL receiver hangs (100 bytes behind)"],
+            ["not_streaming [b]: the WAL receiver hangs (100 bytes behind)"],
             ClusterExplainer.Explain(survey).Health.Problems.Select(problem => problem.Summary)
         );
     }
@@ -266,8 +266,8 @@ public class ClusterExplainerTests
         var survey = Healthy(given).Down("b");
         Assert.Equal(
             [
-                "member_unreachable [b]: the agent does not respond on its REST port (Connection refused)",
-                "member_missing [d]: the agent is down or cannot reach the DCS (its member key is gone)",
+                "member_unreachable [b]: the agent does not listen on its REST port (Connection refused)",
+                "member_missing [d]: the agent is stopped, hangs, or cannot reach the DCS (its member key is gone)",
             ],
             ClusterExplainer.Explain(survey).Health.Problems.Select(problem => problem.Summary)
         );

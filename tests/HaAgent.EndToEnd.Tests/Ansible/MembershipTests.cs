@@ -60,12 +60,7 @@ public sealed class MembershipTests : IAsyncDisposable
         var etcd = await _site["node4"]
             .RunAsync("/usr/local/sbin/haagent-etcdctl member list | cut -d, -f3 | sort | xargs");
         Assert.Equal("node2 node3 node4", etcd);
-<<<<<<< Updated upstream
-        await _site["node4"].RunAsync("haagentctl doctor --skip dcs_version; haagentctl rollout --dry-run");
-=======
-        await _site["node4"]
-            .RunAsync("haagentctl doctor --skip recent_failover; haagentctl rollout --dry-run");
->>>>>>> Stashed changes
+        await _site["node4"].RunAsync("haagentctl doctor; haagentctl rollout --dry-run");
         await _site.WriteInventoryAsync([4, 2, 3], Variables);
         await _site.AssertUnchangedAsync("deploy");
 

@@ -40,14 +40,13 @@ public class DoctorFaultTests : DoctorTestBase
             "warning guard_off c: haagent.guard is off and no watchdog",
             "warning watchdog_unused c: .*/dev/missing",
             "critical certificate_expired c: the certificate in restapi.cafile has expired",
-            "warning replication_login c: the replication login to a fails: the password is rejected",
-            "warning failover_login c: after a failover to b, .*28P01",
+            "warning replication_login c: the replication login fails: the password is rejected .on a.: 28P01",
             "warning rewind_login [abc]: .* pg_catalog.pg_ls_dir",
             "warning slot_retains_wal a: the inactive physical slot forgotten retains WAL",
             "critical archive_failing a: archiving fails for 0000",
             "warning pending_restart b: a restart is pending for shared_buffers",
-            @"warning parameter_drift \*: work_mem differs .*8MB on a, c; 77MB on b",
-            @"warning parameter_drift \*: statement_timeout differs .*the default on a, c; 1h on b",
+            @"warning member_drift \*: work_mem differs .*8MB on a, c; 77MB on b",
+            @"warning member_drift \*: statement_timeout differs .*the default on a, c; 1h on b",
             "warning parameter_overridden b: the configured work_mem is overridden"
         );
         Assert.Equal(2, result.ExitCode);
@@ -68,7 +67,7 @@ public class DoctorFaultTests : DoctorTestBase
         result = await WaitForProblemsAsync(
             @"critical dcs_unreachable \*",
             "warning dcs_(connection|no_quorum) b",
-            "warning member_unreachable c: the agent does not respond",
+            "warning member_unreachable c: the agent does not listen",
             "warning peer_unreachable a: the REST API of c cannot be reached: the connection is refused",
             @"critical primary_without_lock \*: several members run as primary .a, b"
         );

@@ -45,10 +45,10 @@ public class DoctorSessionTests : DoctorTestBase
         }
 
         var report = await WaitForProblemsAsync("warning pre_promote_unusable a", "warning pre_promote_unusable b");
-        Assert.DoesNotContain("hba_drift", $"{report}", StringComparison.Ordinal);
+        Assert.DoesNotContain("pg_hba.conf differs", $"{report}", StringComparison.Ordinal);
 
         await File.AppendAllTextAsync(Path.Join(leader.DataDirectory, "pg_hba.conf"), "host app app 10.9.0.0/16 md5\n");
-        await WaitForProblemsAsync("warning hba_drift");
+        await WaitForProblemsAsync("warning member_drift .: pg_hba.conf differs");
     }
 
     private async Task SetParameterAsync(string assignment) =>
@@ -59,7 +59,7 @@ public class DoctorSessionTests : DoctorTestBase
         await WaitForProblemsAsync("critical read_only");
         var report = await WaitForCauseAsync("read_only");
         Assert.Equal("no", report.GetAnswer("writes"));
-        Assert.DoesNotContain("parameter_drift", $"{report}", StringComparison.Ordinal);
+        Assert.DoesNotContain("member_drift", $"{report}", StringComparison.Ordinal);
 
         await FollowAdviceAsync(report, "read_only", options);
         await WaitForOnlyProblemsAsync();

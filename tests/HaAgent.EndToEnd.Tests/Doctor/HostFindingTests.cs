@@ -25,8 +25,8 @@ public class HostFindingTests : DoctorTestBase
         const string Member = """{"state":"stopped","api_url":"http://127.0.0.1:1/patroni"}""";
         await Cluster.Dcs.WriteAsync($"/service/{Cluster.Scope}/members/patroni", Member);
 
-        await FollowAdviceAsync(await WaitForProblemsAsync("dcs_retry_timeout"), "dcs_retry_timeout", "--force");
-        await WaitForProblemsOfCheckAsync("dcs_retry_timeout", []);
+        await FollowAdviceAsync(await WaitForProblemsAsync("timing_blocked"), "timing_blocked", "--force");
+        await WaitForProblemsOfCheckAsync("timing_blocked", []);
     }
 
     [Theory]
@@ -63,7 +63,7 @@ public class HostFindingTests : DoctorTestBase
         );
         Assert.Equal("no", report.GetAnswer("security"));
         Assert.DoesNotMatch("warning (hba_trust|api_open)", $"{report}");
-        await WaitForProblemsOfCheckAsync("dcs_retry_timeout", []);
+        await WaitForProblemsOfCheckAsync("timing_blocked", []);
         await CutOffAsync(network, leader, replica);
         await BreakLoginsAsync(leader, replica);
         await FillDiskAsync(leader);
@@ -101,7 +101,8 @@ public class HostFindingTests : DoctorTestBase
         await Eventually.HoldsAsync("the rules are written", LongTimeout, async () =>
             await replica.QueryAsync("SELECT bool_and(auth_method = 'trust')::text FROM pg_hba_file_rules") == "true"
         );
-        var report = await AssertCauseAsync("failover_login", "pg_hba.conf does not allow it");
+        await WaitForProblemsAsync("replication_login .*pg_hba.conf does not allow it .*after a failover");
+        var report = await WaitForCauseAsync("replication_login");
         Assert.Matches(@"hba_trust .*: trust in line 6 \(all\)", $"{report}");
     }
 

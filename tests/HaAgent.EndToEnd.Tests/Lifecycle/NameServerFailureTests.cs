@@ -61,7 +61,7 @@ public class NameServerFailureTests : ClusterTestBase
         );
         Assert.Contains("the DNS lookup of a.test is slow", doctor.Out, StringComparison.Ordinal);
         Assert.DoesNotMatch(
-            " (peer_unreachable|upstream_unreachable|replication_login|failover_login) ",
+            " (peer_unreachable|upstream_unreachable|replication_login) ",
             string.Join('\n', DoctorResult.Parse(doctor).Problems)
         );
 

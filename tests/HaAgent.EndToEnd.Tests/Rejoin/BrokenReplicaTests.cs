@@ -90,9 +90,9 @@ public class BrokenReplicaTests : DoctorTestBase
         }
 
         replica.Start();
-        await WaitForProblemsAsync("startup_stalled", "wal_removed");
+        await WaitForProblemsAsync("start_failed", "wal_removed");
         await WaitForListedProblemAsync(replica, "the upstream server has removed WAL");
-        Assert.Equal("1", await GetMetricAsync(replica, "haagent_startup_stalled"));
+        Assert.Equal("1", await GetMetricAsync(replica, "haagent_start_failed"));
         replica.AssertLogged(LogId.StartupStalled, "WAL segment");
 
         Assert.Equal(200, (await replica.Rest.PostAsync("/reinitialize", [])).StatusCode);

@@ -33,7 +33,7 @@ public class TimingMarginMonitorTests
         Assert.Equal(
             "the DCS took 0.8 s to renew the lease, and a primary is fenced after a delay of 2.7 s; "
                 + "check the disks, the network and the elections of the DCS, or set haagent.failover_profile to default",
-            $"{node.Dcs.OwnMemberRecord!["haagent"]!["problem"]}".Split(" [timing_margin]")[0]
+            $"{node.Dcs.OwnMemberRecord!["haagent"]!["problem"]}".Split(" [dcs_latency]")[0]
         );
         Assert.InRange(node.StatusCache.Latest!.Statistics.DcsMarginWarnings, 80, 90);
         Assert.Null(node.Server.StoppedAt);

@@ -26,6 +26,7 @@ internal sealed class ConnectionChecks(CheckContext context, HttpPeerClient peer
         var others = context.Status.LastCluster?.Members.RemoveAll(member => member.Name == context.Status.Name) ?? [];
         var results = await Task.WhenAll(
             others
+                .OrderByDescending(member => member.Name == _upstream?.Name)
                 .Select(CheckMemberAsync)
                 .Concat(FindLostMembers().Select(CheckHostAsync))
                 .Append(CheckRemotePrimaryAsync())
@@ -61,7 +62,7 @@ internal sealed class ConnectionChecks(CheckContext context, HttpPeerClient peer
             $"the host of {member.Name} is down or cut off",
             "neither its agent's port nor PostgreSQL's responds",
             "Start the host, or repair its network. If it is lost for good, replace the member.",
-            AdviceCommands.ProbeServer(member.ConnUrl ?? "")
+            command: null
         );
 
         // Other findings may know a member without a key only by the name of its slot.
@@ -98,7 +99,7 @@ internal sealed class ConnectionChecks(CheckContext context, HttpPeerClient peer
                     $"the REST API of {member.Name} cannot be reached",
                     member.ApiUrl,
                     reply.Text,
-                    member.ApiUrl is { } url ? AdviceCommands.ProbeApi(url) : context.Commands.List()
+                    command: null
                 )
             );
         }
@@ -139,7 +140,7 @@ internal sealed class ConnectionChecks(CheckContext context, HttpPeerClient peer
                     "pg_rewind could not use its login",
                     $"on {member.Name}",
                     rewindError,
-                    GetLoginCommand(rewindError)
+                    command: null
                 )
             );
         }
@@ -149,23 +150,20 @@ internal sealed class ConnectionChecks(CheckContext context, HttpPeerClient peer
 
     private Finding ReportReplication(Upstream server, string error)
     {
-        var (name, isUnreachable) = (server.Name, ConnectionFailure.Classify(error).IsUnreachable);
-        var (kind, clause) = (IsUpstream: name == _upstream?.Name, isUnreachable) switch
+        var name = server.Name;
+        var isUpstream = name == _upstream?.Name;
+        if (!ConnectionFailure.Classify(error).IsUnreachable)
         {
-            (true, true) => (FindingCatalog.UpstreamUnreachable, $"the upstream server {name} cannot be reached"),
-            (true, false) => (FindingCatalog.ReplicationLogin, $"the replication login to {name} fails"),
-            (false, true) => (FindingCatalog.PeerUnreachable, $"PostgreSQL on {name} cannot be reached"),
-            (false, false) => (FindingCatalog.FailoverLogin, $"after a failover to {name}, replication would fail"),
-        };
-        var command =
-            isUnreachable || server.Remote is not null
-                ? AdviceCommands.ProbeServer(server.ConnUrl)
-                : GetLoginCommand(error);
-        return ConnectionFailure.Report(kind, clause, server.ConnUrl, error, command);
-    }
+            // The cause names no server, so that one wrong password is one problem.
+            const string Clause = "the replication login fails";
+            var place = isUpstream ? $"on {name}" : $"on {name}, where it is needed after a failover";
+            return ConnectionFailure.Report(FindingCatalog.ReplicationLogin, Clause, place, error, command: null);
+        }
 
-    private string? GetLoginCommand(string error) =>
-        error.Contains("pg_hba.conf", StringComparison.Ordinal) ? context.Commands.EditConfig() : null;
+        var kind = isUpstream ? FindingCatalog.UpstreamUnreachable : FindingCatalog.PeerUnreachable;
+        var subject = isUpstream ? $"the upstream server {name}" : $"PostgreSQL on {name}";
+        return ConnectionFailure.Report(kind, $"{subject} cannot be reached", server.ConnUrl, error, command: null);
+    }
 
     private IEnumerable<Finding> CheckScheme(Member member)
     {
@@ -175,11 +173,11 @@ internal sealed class ConnectionChecks(CheckContext context, HttpPeerClient peer
             && !ctl.MaySendCredentialsTo(url)
         )
         {
-            yield return FindingCatalog.PeerNoTls.Warning(
+            yield return FindingCatalog.PeerUnreachable.Warning(
                 $"{member.Name} does not use TLS, so it is not sent the REST password that failsafe mode needs",
                 member.ApiUrl,
                 $"Set restapi.certfile on {member.Name}, and reload it.",
-                new AdviceCommands(context.Status.Scope, member.Name).Reload()
+                command: null
             );
         }
     }

@@ -61,7 +61,7 @@ internal static class DcsChecks
             .TakeWhile(seconds => seconds <= terms.MaxLeaseTtl.TotalSeconds)
             .FirstOrDefault(seconds => GetTolerance(TimeSpan.FromSeconds(seconds)) >= timing.RetryTimeout);
         var (wanted, actual) = (timing.RetryTimeout.TotalSeconds, GetTolerance(timing.Ttl).TotalSeconds);
-        yield return FindingCatalog.DcsRetryTimeout.Warning(
+        yield return FindingCatalog.TimingBlocked.Warning(
             "retry_timeout is longer than the DCS outage that the primary survives",
             $"it is {FormatSeconds(wanted)}, but the primary may be fenced after {FormatSeconds(actual)}",
             ttl == 0

@@ -90,7 +90,7 @@ internal static class HostChecks
         }
     }
 
-    public static IEnumerable<Finding> CheckReload(string? error, AdviceCommands commands)
+    public static IEnumerable<Finding> CheckReload(string? error)
     {
         if (error is not null)
         {
@@ -99,7 +99,7 @@ internal static class HostChecks
                     "the agent has rejected its changed configuration file",
                     "the previous settings stay in force",
                     "Correct the file before the agent's next start, and reload the member.",
-                    commands.Reload()
+                    command: null
                 )
                 .WithDetail(error);
         }

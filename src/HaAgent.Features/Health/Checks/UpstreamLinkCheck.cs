@@ -33,7 +33,7 @@ internal sealed class UpstreamLinkCheck(TimeProvider clock)
                 "the replica is connected, but has stopped receiving WAL",
                 $"its packets to {url.Authority} are not acknowledged",
                 "Check the firewall and the network.",
-                AdviceCommands.ProbeServer(url.OriginalString)
+                command: null
             ),
         ];
     }

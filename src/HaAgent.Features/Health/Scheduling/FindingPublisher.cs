@@ -27,7 +27,7 @@ internal sealed partial class FindingPublisher(
         FindingCatalog.ElectionBlocked,
         FindingCatalog.NewerHistory,
         FindingCatalog.DataUnusable,
-        FindingCatalog.WalNotSaved,
+        FindingCatalog.RepairFailing,
     ];
 
     private readonly ILogger _logger = logs.CreateLogger("HaAgent.Findings");

@@ -11,9 +11,6 @@ const LINKS = new Map([
   ["quorum_standby", "quorum"],
 ]);
 
-/** With these findings no WAL arrives, even if PostgreSQL still lists the connection. */
-const BROKEN_LINK_IDS = ["not_streaming", "wal_receiver_hung"];
-
 export function topologyPanel({ cluster }) {
   const [connected, detached] = buildTrees(cluster.members.map((member) => applyFindings(member, cluster)));
   const subtitle = cluster.is_dcs_available ? "Who streams from whom" : "The roles are the last known ones";
@@ -27,7 +24,8 @@ export function topologyPanel({ cluster }) {
 function applyFindings(member, cluster) {
   const faults = listFaults(cluster, member.name);
   const findings = listFindings(cluster).filter((finding) => finding.member === member.name);
-  const upstream = findings.some(({ id }) => BROKEN_LINK_IDS.includes(id)) ? null : member.upstream;
+  // No WAL arrives, even if PostgreSQL still lists the connection.
+  const upstream = findings.some(({ id }) => id === "not_streaming") ? null : member.upstream;
   const isWorking = member.role === "leader"
     ? member.state === "running" && !areWritesFailing(cluster)
     : member.state === "streaming" && upstream === member.upstream;
