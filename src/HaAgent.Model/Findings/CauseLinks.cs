@@ -12,7 +12,18 @@ internal static class CauseLinks
 
     private static readonly Dictionary<FindingKind, FindingKind[]> Symptoms = new()
     {
-        [NoPrimary] = [WritesRefused, PoolerErrors, NotStreaming, NotChecked, NoFailoverCandidate],
+        [NoPrimary] =
+        [
+            WritesRefused,
+            PoolerErrors,
+            NotStreaming,
+            NotChecked,
+            NoFailoverCandidate,
+            ClientLogin,
+            ClientAddressDown,
+            ClientAddressReplica,
+            HaProxyNoPrimary,
+        ],
         [PrimaryWithoutLock] = [NotCandidate, MemberMissing],
         [HostDown] =
         [
@@ -42,6 +53,7 @@ internal static class CauseLinks
             HaProxyNoPrimary,
             ClientAddressDown,
             NotCandidate,
+            NotChecked,
         ],
         [MemberMissing] = [NoPrimary, NoFailoverCandidate, SlotRetainsWal, CommitsBlocked, NoSyncStandby],
         [ServerDown] =
@@ -67,10 +79,10 @@ internal static class CauseLinks
         ],
         [ReplicationLag] = [NotCandidate],
         [NotCandidate] = [NoFailoverCandidate],
-        [DcsUnreachable] = [WritesRefused, NoPrimary, NotCandidate, ServerDown],
+        [DcsUnreachable] = [WritesRefused, NoPrimary, NotCandidate, ServerDown, NoFailoverCandidate],
         [DcsServerDown] = [NoFailoverCandidate],
         [DcsNoQuorum] = [DcsUnreachable],
-        [DcsConnection] = [DcsUnreachable, MemberMissing],
+        [DcsConnection] = [DcsUnreachable, MemberMissing, NotCandidate],
         [DcsAlarm] = [DcsUnreachable, MemberMissing, NoPrimary],
         [DcsLatency] = [DcsUnreachable],
         [ReadOnly] = [WritesRefused, ClientLogin],
@@ -142,6 +154,8 @@ internal static class CauseLinks
             ServerCrashed,
             ServerError,
             RepairFailing,
+            ArchiveFailing,
+            ServerLogin,
         ],
         [DiskSpace] = [DiskFull],
         [DiskInodes] = [DiskFull],
@@ -181,6 +195,11 @@ internal static class CauseLinks
             PoolerClientsWaiting,
             PoolerNoServer,
             ServerLogin,
+            NoPrimary,
+            ClientLogin,
+            PoolerErrors,
+            CommitsWaiting,
+            NotStreaming,
         ],
         [PromotionDelayed] = [NoPrimary, NotCandidate],
         [StartFailed] = [ServerDown, ServerError],
@@ -203,7 +222,20 @@ internal static class CauseLinks
         [PoolerPaused] = [PoolerErrors, ClientLogin],
         [PoolerSuspended] = [PoolerDown, ClientLogin, ClientAddressDown, HaProxyNoPrimary],
         [PoolerFull] = [PoolerErrors, ClientLogin],
+        [DnsLookup] = [DcsConnection, UpstreamUnreachable, PeerUnreachable],
     };
 
     public static IEnumerable<FindingKind> GetSymptoms(FindingKind cause) => Symptoms.GetValueOrDefault(cause, []);
+
+    /// <summary>Returns how many kinds of findings can follow from a cause, directly or through others.</summary>
+    public static int CountEffects(FindingKind cause)
+    {
+        var effects = GetSymptoms(cause).ToList();
+        for (var i = 0; i < effects.Count; i++)
+        {
+            effects.AddRange([.. GetSymptoms(effects[i]).Except(effects)]);
+        }
+
+        return effects.Count;
+    }
 }

@@ -27,24 +27,40 @@ public sealed record FindingGroup(ImmutableArray<Finding> Causes, ImmutableArray
     /// <summary>Returns the first clause of the cause, and the members.</summary>
     internal string DescribeBriefly() => Causes[0].Cause.Split("; ")[0] + MemberSuffix;
 
-    /// <param name="findings">Ordered by <see cref="GetRank"/>, so that the most urgent cause is preferred.</param>
-    internal static ImmutableArray<FindingGroup> Create(ImmutableArray<Finding> findings) =>
+    /// <summary>Groups the findings by their causes, and returns the most urgent group first.</summary>
+    internal static ImmutableArray<FindingGroup> Create(IEnumerable<Finding> findings)
+    {
+        // Of several possible causes, the most urgent one is chosen.
+        var ranked = findings.OrderBy(GetRank).ToImmutableArray();
+        return
         [
-            .. from finding in findings
-            let root = FindRoot(finding, findings)
+            .. from finding in ranked
+            let root = FindRoot(finding, ranked)
             group finding by (root.Id, root.Cause) into related
             let causes = related.Where(finding => (finding.Id, finding.Cause) == related.Key).ToImmutableArray()
+            orderby related.Min(GetUrgency), GetDepth(causes[0])
             select new FindingGroup(causes, [.. related.Except(causes)]),
         ];
+    }
 
     /// <summary>Returns the sort key by which the most urgent finding comes first.</summary>
-    internal static (bool, int, Question, int) GetRank(Finding finding) =>
+    internal static ((bool, int, Question?), (int, int)) GetRank(Finding finding) =>
+        (GetUrgency(finding), GetDepth(finding));
+
+    /// <remarks>
+    /// The question orders only critical findings. Otherwise any warning on the path of the applications would stand
+    /// before the dead disk of a former primary, which only endangers a failover.
+    /// </remarks>
+    private static (bool, int, Question?) GetUrgency(Finding finding) =>
         (
             IsSetupWarning(finding),
             Severity.Critical - finding.Severity,
-            finding.Question,
-            FindingCatalog.IndexOf(finding.Id)
+            finding.Severity == Severity.Critical ? finding.Question : null
         );
+
+    /// <summary>Puts a possible cause first, even if the findings that link it to its symptoms are absent.</summary>
+    private static (int, int) GetDepth(Finding finding) =>
+        (-CauseLinks.CountEffects(finding.Kind), FindingCatalog.IndexOf(finding.Id));
 
     private static bool IsSetupWarning(Finding finding) =>
         finding.Severity == Severity.Warning && finding.Kind.Has(FindingTraits.Setup);

@@ -81,15 +81,14 @@ internal static class NodeProblem
         [.. GroupReported(view).SelectMany(problem => problem.Findings)];
 
     private static ImmutableArray<FindingGroup> GroupReported(NodeView view) =>
-        FindingGroup.Create([
-            .. from finding in Find(view).Concat(view.CheckFindings)
+        FindingGroup.Create(
+            from finding in Find(view).Concat(view.CheckFindings)
             where !view.Settings.SilencedFindings.Contains(finding.Id)
-            orderby FindingGroup.GetRank(finding)
             select view.Settings.Platform.Adapt(finding, view.Scope).ToPrintable() with
             {
                 Detail = null,
-            },
-        ]);
+            }
+        );
 
     /// <summary>Returns the text of the member key that <c>haagentctl list</c> shows; null without a fault.</summary>
     /// <remarks>It omits the evidence, because each change of the text is a write to the DCS.</remarks>
