@@ -50,7 +50,14 @@ public static class LeaderChangeReport
     }
 
     private static bool IsFailure(Takeover takeover, TakeoverFindings findings) =>
-        findings.Stop?.IsFailure ?? IsUnplanned(takeover);
+        findings.Stop?.IsFailure ?? (IsUnplanned(takeover) && !WasAgentStopped(takeover, findings));
+
+    /// <summary>
+    /// A stopped agent, as in an evicted Pod, releases the lock and exits, which can be before the next leader asks for
+    /// its account. An agent that steps down after a fault keeps running, and an agent that dies releases nothing.
+    /// </summary>
+    private static bool WasAgentStopped(Takeover takeover, TakeoverFindings findings) =>
+        takeover is { Loss.Cause: LockEndCause.Released, Request: null } && findings.Failure is not null;
 
     private static bool IsUnplanned(Takeover takeover) =>
         takeover is { Previous: not null, HasKeptLock: false }
@@ -102,6 +109,7 @@ public static class LeaderChangeReport
         var keptSendingWal = findings.LastWalAt > takeover.Loss?.At - (takeover.LeaseExpiry / 2);
         return findings.Failure switch
         {
+            _ when WasAgentStopped(takeover, findings) => $"{loss}, and its agent was stopped",
             _ when takeover.Loss?.Cause == LockEndCause.Released => loss + advice,
             PeerFailure.Refused when keptSendingWal => $"{loss}, because its agent died while PostgreSQL kept running",
             PeerFailure.Refused => $"{loss}, because its agent is not running: the host was lost or the agent died",

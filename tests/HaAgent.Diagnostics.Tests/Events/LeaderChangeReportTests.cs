@@ -91,6 +91,25 @@ public class LeaderChangeReportTests
     }
 
     [Theory]
+    [InlineData(LockEndCause.Released, PeerFailure.Refused, "handover")]
+    [InlineData(LockEndCause.Released, PeerFailure.TimedOut, "handover")] // The address of the Pod is gone.
+    [InlineData(LockEndCause.Released, null, "failover")]
+    [InlineData(LockEndCause.Expired, PeerFailure.Refused, "failover")]
+    public void ReportsNoFailover_WhenAgentHasReleasedLockAndExited(
+        LockEndCause cause,
+        PeerFailure? failure,
+        string kind
+    )
+    {
+        var takeover = AfterExpiry with { Loss = new(At(-20), new("a"), cause, RevokedLeaseEnd: null) };
+
+        var change = LeaderChangeReport.Complete(Draft, takeover, Promoted with { Failure = failure });
+
+        Assert.StartsWith($"{kind} from a to b", change.Message, StringComparison.Ordinal);
+        Assert.Equal(kind == "failover", change.Warning);
+    }
+
+    [Theory]
     [InlineData(0, 30)]
     [InlineData(3_600_000, 40)]
     [InlineData(-3_600_000, 0)]
