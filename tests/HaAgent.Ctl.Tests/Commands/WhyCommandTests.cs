@@ -36,7 +36,7 @@ public sealed class WhyCommandTests : IAsyncDisposable
             """
             n0 is the leader, with asynchronous replication.
             WARNING    member_unreachable [n2]: the agent does not listen on its REST port (Connection refused (127.0.0.1:1))
-              advice   Start the agent. If it runs, check the network and restapi.connect_address.
+              advice   Start the agent. If it runs, check the firewall and restapi.connect_address.
               run      systemctl start haagent
               see      docs/reference/findings.md#member_unreachable
             If n0 failed now, n1 would be promoted. 60 bytes of WAL would be lost; acknowledged commits are not protected by synchronous replication. Whether the DCS would keep its quorum is unknown.
