@@ -207,7 +207,7 @@ public class DryRunTests
         var replayed = new Lsn(Given.DefaultLsn.Value - (ulong)bytes);
         var survey = Healthy().WithAnswer("b", answer => answer with { Replayed = replayed, ReplayPaused = isPaused });
         var checks = Evaluate(survey, Switchover("b")).Checks;
-        Assert.Equal(warns, checks.Any(check => check.Text.StartsWith("replay_", StringComparison.Ordinal)));
+        Assert.Equal(warns, checks.Any(check => check.Text.Contains("WAL replay", StringComparison.Ordinal)));
     }
 
     [Fact]
