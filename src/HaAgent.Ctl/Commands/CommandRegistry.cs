@@ -38,7 +38,6 @@ internal static class CommandRegistry
         new RolloutCommand(),
         new ShowConfigCommand(),
         new SwitchoverCommand(),
-        new SwitchoverClusterCommand(),
         new TopologyCommand(),
         new UndrainCommand(),
         new UpgradeCommand(),

@@ -37,14 +37,12 @@ internal sealed class DemoteClusterCommand : CtlCommand
         "NAME"
     );
 
-    public static readonly OptionSpec[] SourceOptions = [Host, Port, RestoreCommand];
-
     public override CommandSpec Spec { get; } =
         new(
             "demote-cluster",
             "Turn a cluster into a standby cluster.",
             [CommonOptions.OptionalCluster],
-            [.. SourceOptions, Slot, CommonOptions.Force, CommonOptions.Reason, CommonOptions.Help]
+            [Host, Port, RestoreCommand, Slot, CommonOptions.Force, CommonOptions.Reason, CommonOptions.Help]
         )
         {
             Topic = CommandTopic.Leadership,
@@ -73,7 +71,7 @@ internal sealed class DemoteClusterCommand : CtlCommand
     }
 
     /// <summary>Returns the keys of <c>standby_cluster</c> that the options give.</summary>
-    public static JsonObject ReadSource(ParsedArguments args)
+    private static JsonObject ReadSource(ParsedArguments args)
     {
         if (args.GetNumber(Port) is < 1 or > ushort.MaxValue)
         {

@@ -13,7 +13,6 @@ namespace HaAgent.Ctl.Editing;
 internal static class ConfigPatch
 {
     /// <summary>Writes the configuration unless it has changed since <paramref name="cluster"/> was read.</summary>
-    /// <param name="patch">May be empty, which changes only the key's version.</param>
     /// <returns>An error message, or null on success.</returns>
     public static async Task<ErrorMessage?> WriteAsync(CtlContext context, ClusterState cluster, JsonObject patch)
     {
@@ -23,12 +22,9 @@ internal static class ConfigPatch
         }
 
         var after = before.DeepClone().AsObject();
-        if (patch.Count > 0)
-        {
-            MergePatch.Apply(after, patch);
-            await ChangeValidator.ValidateAsync(context, cluster, before, after);
-            await ChangeAnnouncement.SendAsync(context, cluster, RequestSubjects.ForConfig(after));
-        }
+        MergePatch.Apply(after, patch);
+        await ChangeValidator.ValidateAsync(context, cluster, before, after);
+        await ChangeAnnouncement.SendAsync(context, cluster, RequestSubjects.ForConfig(after));
 
         return await context.Dcs.WriteAsync(DcsRecord.Config, JsonText.Compact(after), stored.Version) switch
         {

@@ -123,23 +123,6 @@ internal sealed class CtlContext(CtlHost host, GlobalOptions options, ParsedArgu
             : _connections[name] = host.Sources.OpenDcs(Settings, name, Cancellation);
     }
 
-    /// <summary>Creates the context of a second cluster. The caller disposes it.</summary>
-    /// <param name="name">Null for the <c>scope</c> of its configuration.</param>
-    /// <param name="configFile">Null if this configuration also applies to that cluster.</param>
-    public CtlContext ForCluster(string? name, string? configFile)
-    {
-        var other = new CtlContext(
-            host,
-            configFile is null ? options : options with { ConfigFile = configFile, DcsUrl = null },
-            args
-        )
-        {
-            Reason = Reason,
-        };
-        other.ClusterName = name ?? other.Settings.Scope ?? ClusterName;
-        return other;
-    }
-
     public Task<NamespaceListing> ListClustersAsync() => host.Sources.ListClustersAsync(Settings, Cancellation);
 
     /// <summary>Asks for confirmation, unless <c>--force</c> was given.</summary>

@@ -11,8 +11,8 @@ internal static class ConfigDifference
     private const string PauseKey = "pause";
     private const int MaxValueLength = 120;
 
-    /// <summary>A pause has its own events, and the other keys are internal records of <c>haagentctl</c>.</summary>
-    private static readonly string[] OmittedPaths = [PauseKey, ManagedKeys.Paths.Path, SiteSchema.SwitchId.Path];
+    /// <summary>A pause has its own events, and the other key is an internal record of <c>haagentctl</c>.</summary>
+    private static readonly string[] OmittedPaths = [PauseKey, ManagedKeys.Paths.Path];
 
     public static bool IsPaused(JsonObject document) => ValueParsers.ParseBool(document[PauseKey]) == true;
 

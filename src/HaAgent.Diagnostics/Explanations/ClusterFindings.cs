@@ -353,15 +353,6 @@ public static class ClusterFindings
     {
         const string Advice = "Remove the cause, and try again.";
         var (record, commands) = (survey.Cluster.Operations, survey.GetCommands(NodeName.None));
-        if (survey.Settings.HasClusterSwitch)
-        {
-            yield return FindingCatalog.OperationFailed.Warning(
-                "a switchover between two clusters has not finished, so both can be read-only",
-                "If switchover-cluster was interrupted, repeat it. If it was abandoned, remove haagent.cluster_switch.",
-                command: null
-            );
-        }
-
         if (record.Backups.BackupError is { } backup)
         {
             yield return FindingCatalog.BackupFailed.Warning(

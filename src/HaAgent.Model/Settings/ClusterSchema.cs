@@ -21,7 +21,6 @@ public static class ClusterSchema
         ScriptSchema.LocalSection,
         TagSchema.Section,
         SilenceSchema.Section,
-        SiteSchema.Section,
         BackupScheduleSchema.Section,
         ArchiveSchema.Section,
         ManagedKeys.Section,

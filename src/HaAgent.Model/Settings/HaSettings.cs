@@ -131,9 +131,6 @@ public sealed record HaSettings
     /// <summary>The IDs of the findings that the operator has silenced.</summary>
     public ImmutableArray<string> SilencedFindings { get; init; } = [];
 
-    /// <summary>Whether <c>switchover-cluster</c> has begun and not finished.</summary>
-    public bool HasClusterSwitch { get; init; }
-
     /// <summary>This member's tags, from the local configuration.</summary>
     public Tags Tags { get; init; } = Tags.None;
 

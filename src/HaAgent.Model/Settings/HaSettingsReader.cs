@@ -39,7 +39,6 @@ public static class HaSettingsReader
             Profile = profile,
             ShortTiming = profile.Timing ?? timing.Short,
             HasSettingsBesidesPause = document.Any(setting => setting.Key != FailoverSchema.Pause.Key),
-            HasClusterSwitch = SiteSchema.SwitchId.ReadOrDefault(document) is not null,
             SilencedFindings = [.. SilenceSchema.ReadIds(document)],
             MaximumLagOnFailover = new(FailoverSchema.MaximumLag.ReadOrDefault(document)),
             PrimaryStartTimeout = startTimeout ?? HaSettings.Default.PrimaryStartTimeout,

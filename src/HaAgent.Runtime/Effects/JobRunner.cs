@@ -165,9 +165,9 @@ internal sealed class JobRunner(
                     await scripts.RunAsync("pre_promote", script.Command, script.Timeout, cancellationToken)
                 );
             case JobSpec.ReceiveRemainingWal receive:
-                return await CatchUpAsync(receive.Remote, isSourceDemoted: false, cancellationToken);
+                return await CatchUpAsync(receive.Remote, cancellationToken);
             case JobSpec.CheckPromotion check:
-                return await CatchUpAsync(check.Source, check.IsSourceDemoted, cancellationToken);
+                return await CatchUpAsync(check.Source, cancellationToken);
             case JobSpec.Promote promote:
                 return TryArmGuard(spec)
                     ? await Promotion.PromoteAsync(promote, cancellationToken)
@@ -195,8 +195,8 @@ internal sealed class JobRunner(
         }
     }
 
-    private Task<JobResult> CatchUpAsync(Upstream source, bool isSourceDemoted, CancellationToken cancellationToken) =>
-        new SourceCatchUp(postgres, loop.Clock, isSourceDemoted).ReceiveAsync(source, cancellationToken);
+    private Task<JobResult> CatchUpAsync(Upstream source, CancellationToken cancellationToken) =>
+        new SourceCatchUp(postgres, loop.Clock).ReceiveAsync(source, cancellationToken);
 
     private async Task<JobResult> StartPrimaryAsync(JobSpec.StartPrimary start, CancellationToken cancellationToken)
     {

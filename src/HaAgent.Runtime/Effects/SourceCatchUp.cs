@@ -8,8 +8,7 @@ namespace HaAgent.Runtime.Effects;
 /// Waits until the leader of a standby cluster has received all WAL from the source cluster, which is the cluster that
 /// it replicates from. The wait happens before the standby leader is promoted.
 /// </summary>
-/// <param name="isSourceDemoted">Whether the source is known to have no primary.</param>
-internal sealed class SourceCatchUp(IServerReplication postgres, TimeProvider clock, bool isSourceDemoted)
+internal sealed class SourceCatchUp(IServerReplication postgres, TimeProvider clock)
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(10);
 
@@ -48,7 +47,7 @@ internal sealed class SourceCatchUp(IServerReplication postgres, TimeProvider cl
                     };
         }
 
-        return SourceLossCheck.DescribePossibleLoss(survey, isSourceDemoted) is { } loss
+        return SourceLossCheck.DescribePossibleLoss(survey, ignoresUnreachableHosts: false) is { } loss
             ? new JobResult.Failed($"commits may be lost: {loss}") { IsSourceWritable = HasPrimary(survey) }
             : new JobResult.Done();
     }

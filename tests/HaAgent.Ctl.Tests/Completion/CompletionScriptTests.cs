@@ -11,7 +11,7 @@ public class CompletionScriptTests
     private static readonly TimeSpan ShellTimeout = TimeSpan.FromSeconds(30);
 
     [Theory]
-    [InlineData("swi", "switchover switchover-cluster")]
+    [InlineData("swi", "switchover")]
     [InlineData("re", "recover reinit reload remove restart restore resume")]
     [InlineData("--i", "--insecure")]
     [InlineData("-c list li", "list")] // the first "list" is the value of -c

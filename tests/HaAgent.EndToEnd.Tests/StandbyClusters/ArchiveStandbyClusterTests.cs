@@ -61,7 +61,6 @@ public class ArchiveStandbyClusterTests : ClusterTestBase
         await west.QueryAsync("INSERT INTO t VALUES (2)");
 
         // The archive has no WAL of the new timeline yet.
-        await Cluster.Ctl.ExpectAsync("switchover-cluster west --to east --dry-run", 1, "east is on timeline 1");
         await west.QueryAsync("SELECT pg_switch_wal()");
         await Eventually.HoldsAsync("east follows the new timeline", LongTimeout, async () =>
             await east.QueryAsync("SELECT count(*) FROM t") == "2"
@@ -74,30 +73,25 @@ public class ArchiveStandbyClusterTests : ClusterTestBase
             ReadCalls(east)
         );
 
-        east.WriteConfiguration(east.Configuration with { RestPassword = "only-in-east" });
+        // Switch back with the two commands.
         east.Start();
         await Eventually.HoldsAsync("east leads again", LongTimeout, async () =>
-            (await Cluster.Ctl.RunAsync(["switchover-cluster", "west", "--to", "east", "--dry-run"])).ExitCode == 0
+            await east.Rest.CheckHealthAsync("/standby-leader") == 200
         );
-        string[] switchover =
-        [
-            "switchover-cluster",
+        await west.QueryAsync("INSERT INTO t VALUES (3)");
+        var demoted = await Cluster.Ctl.RunAsync([
+            "demote-cluster",
             "west",
-            "--to",
-            "east",
             "--restore-command",
             restoreCommand,
             "--force",
-        ];
-
-        // West's configuration file lacks east's REST password. The command must fail before it demotes west.
-        var refused = await new CtlProcessRunner(west.Configuration, west.ConfigurationFile).RunAsync(switchover);
-        Assert.Contains("east cannot check for missing commits", refused.Out, StringComparison.Ordinal);
-        await west.QueryAsync("INSERT INTO t VALUES (3)");
-
-        var result = await Cluster.Ctl.RunAsync(switchover);
-
-        Assert.True(result.ExitCode == 0, result.Out + result.Err);
+        ]);
+        Assert.True(demoted.ExitCode == 0, demoted.Out + demoted.Err);
+        end = await west.QueryAsync("SELECT pg_last_wal_replay_lsn()");
+        await Eventually.HoldsAsync("east has replayed the shutdown checkpoint", LongTimeout, async () =>
+            await east.QueryAsync($"SELECT pg_last_wal_replay_lsn() >= '{end}'") == "t"
+        );
+        await Cluster.Ctl.ExpectAsync("promote-cluster east --force", 0, "successfully promoted");
         await east.QueryAsync("INSERT INTO t VALUES (4)");
         Assert.Equal("4", await east.QueryAsync("SELECT count(*) FROM t"));
     }

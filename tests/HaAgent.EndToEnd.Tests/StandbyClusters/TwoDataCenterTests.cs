@@ -169,8 +169,9 @@ public class TwoDataCenterTests : ClusterTestBase
         Assert.Equal("kept", await next.QueryAsync("SELECT what FROM last"));
     }
 
+    /// <summary>Follows "Switch over to the standby cluster" in docs/operate/standby-clusters.md.</summary>
     [Fact]
-    public async Task SwitchesInOneOperation_AndResumesOrUndoesIt()
+    public async Task KeepsRows_WhenPlannedSwitchIsUndoneCompletedAndReversed()
     {
         var slots = new JsonObject { ["link"] = new JsonObject { ["type"] = "physical" } };
         await StartAsync(
@@ -196,74 +197,31 @@ public class TwoDataCenterTests : ClusterTestBase
             [.. all.Select(node => node.ConnectionString)],
             WriteInterval
         );
+        await writer.WaitForCommitAsync(ShortTimeout);
+        var refused = await west.Ctl.RunAsync(["promote-cluster", "--force"]);
+        Assert.Contains("still accepts writes", refused.Err, StringComparison.Ordinal);
 
-        var reversed = await west.Ctl.RunAsync(["switchover-cluster", "--to", "east", "--force"]);
-        Assert.Contains("west is already a standby cluster", reversed.Out, StringComparison.Ordinal);
-        await RunCtlAsync(east, "switchover-cluster", "--to", "west", "--dry-run");
-        Assert.Empty(await west.GetWritableNodesAsync());
+        // Go back after the demotion.
+        await DemoteAndWaitForFinalLsnAsync(east, west);
+        await RunCtlAsync(east, "promote-cluster");
+        await RunCtlAsync(west, "edit-config", "-s", "slots.link=null");
+        await writer.WaitForCommitAsync(ShortTimeout);
+
         await SwitchAsync(east, west);
-        TestArtifacts.RecordMeasurement(
-            "write gap of switchover-cluster",
-            writer.GetLongestInterruption().Duration,
-            "none"
-        );
-        Assert.DoesNotContain("physical", (await east.ReadDcsKeyAsync("config"))!.Value, StringComparison.Ordinal);
-
-        // An interrupted switchover from west leaves the demotion and the ID. First undo it, then finish it.
-        foreach (var (from, to) in new[] { (east, west), (west, east) })
-        {
-            await RunCtlAsync(
-                west,
-                "demote-cluster",
-                "--host",
-                "127.0.0.1",
-                "--port",
-                FormatPort(await WaitForStandbyLeaderAsync(east))
-            );
-            Assert.Equal(1, (await from.Ctl.RunAsync(["switchover-cluster", "--to", to.Scope, "--force"])).ExitCode);
-            await RunCtlAsync(from, "edit-config", "--set", "haagent.cluster_switch=test");
-            await RunCtlAsync(to, "edit-config", "--set", "haagent.cluster_switch=test");
-            await SwitchAsync(from, to);
-        }
+        await SwitchAsync(west, east);
 
         await AssertNoRowsLostAsync(writer, all);
 
         async Task SwitchAsync(TestCluster from, TestCluster to)
         {
-            await RunCtlAsync(from, "switchover-cluster", "--to-config", to.Nodes[0].ConfigurationFile);
-            Assert.Empty(await from.GetWritableNodesAsync());
+            await DemoteAndWaitForFinalLsnAsync(from, to);
+            await RunCtlAsync(to, "promote-cluster");
             await writer.WaitForCommitAsync(ShortTimeout);
+            await WaitForStandbyLeaderAsync(from);
+            await RunCtlAsync(from, "edit-config", "-s", "slots.link=null");
+            Assert.Empty(await from.GetWritableNodesAsync());
+            await WaitUntilSlotHasMovedAsync(from, to);
         }
-    }
-
-    [Fact]
-    public async Task RefusesSwitch_WhileStrictTargetHasNoReplica()
-    {
-        var primary = await StartAsync(
-            new ClusterOptions
-            {
-                Scope = "east",
-                Nodes = 1,
-                UseWitness = false,
-            }
-        );
-        var west = await StartStandbyClusterAsync(primary);
-        var leader = await WaitForStandbyLeaderAsync(west);
-        var replica = west.Nodes.Single(node => node != leader);
-        await RunCtlAsync(west, "edit-config", "-s", "synchronous_mode=on", "-s", "synchronous_mode_strict=on");
-        await replica.StopAsync(LongTimeout);
-
-        var refused = await Cluster.Ctl.RunAsync(["switchover-cluster", "--to", "west", "--force"]);
-
-        Assert.Equal(1, refused.ExitCode);
-        Assert.Contains("no replica that could confirm commits", refused.Out, StringComparison.Ordinal);
-        Assert.Contains($"{replica.Name} of west is down", refused.Out, StringComparison.Ordinal);
-        replica.Start();
-        await Eventually.HoldsAsync("the dry run passes", LongTimeout, async () =>
-            (await Cluster.Ctl.RunAsync(["switchover-cluster", "--to", "west", "--dry-run"])).ExitCode == 0
-        );
-        await RunCtlAsync(Cluster, "switchover-cluster", "--to", "west");
-        await leader.QueryAsync("CREATE TABLE confirmed ()");
     }
 
     [Fact]
@@ -385,6 +343,39 @@ public class TwoDataCenterTests : ClusterTestBase
             && await leader.QueryAsync("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") == "1"
         );
         return west;
+    }
+
+    private static Task<TimeSpan> WaitUntilSlotHasMovedAsync(TestCluster from, TestCluster to) =>
+        Eventually.HoldsAsync($"only {to.Scope} has the slot, and it is in use", LongTimeout, async () =>
+        {
+            const string Query = "SELECT active FROM pg_replication_slots WHERE slot_name = 'link'";
+            var oldSlots = await Task.WhenAll(from.Nodes.Select(node => node.QueryAsync(Query)));
+            var newSlots = await Task.WhenAll(to.Nodes.Select(node => node.QueryAsync(Query)));
+            return oldSlots.All(string.IsNullOrEmpty) && newSlots.Contains("t");
+        });
+
+    private static async Task DemoteAndWaitForFinalLsnAsync(TestCluster from, TestCluster to)
+    {
+        await RunCtlAsync(to, "edit-config", "-s", "slots.link.type=physical");
+
+        // The members differ in their ports, and --port takes only one. The manual's hosts differ in their addresses.
+        var target = await WaitForStandbyLeaderAsync(to);
+        await RunCtlAsync(
+            from,
+            "demote-cluster",
+            "--host",
+            target.Configuration.Address,
+            "--port",
+            FormatPort(target),
+            "--primary-slot-name",
+            "link"
+        );
+        await Eventually.HoldsAsync("all members have replayed the same LSN", LongTimeout, async () =>
+        {
+            var members = from.Nodes.Concat(to.Nodes);
+            var lsns = await Task.WhenAll(members.Select(node => node.QueryAsync("SELECT pg_last_wal_replay_lsn()")));
+            return lsns.All(lsn => !string.IsNullOrEmpty(lsn) && lsn == lsns[0]);
+        });
     }
 
     /// <summary>

@@ -47,13 +47,6 @@ public class SourceCatchUpTests
     }
 
     [Fact]
-    public void IgnoresUnreachableHost_WhenSourceIsKnownToBeDemoted() =>
-        Assert.Equal(
-            (new JobResult.Done(), 0),
-            Receive(() => CreateSurvey(endsWithShutdown: true, Unreachable), isSourceDemoted: true)
-        );
-
-    [Fact]
     public void ReportsMissingBytes_WhenTransferStalls()
     {
         var ahead = new SourceHost(Source, Standby, new(Given.DefaultLsn.Value + 79));
@@ -87,14 +80,14 @@ public class SourceCatchUpTests
             endsWithShutdown
         );
 
-    private static (JobResult Result, int Seconds) Receive(Func<SourceSurvey> survey, bool isSourceDemoted = false)
+    private static (JobResult Result, int Seconds) Receive(Func<SourceSurvey> survey)
     {
         using var time = new VirtualClock();
         var startedAt = time.Now;
         (JobResult, int)? outcome = null;
         time.Run(TimeSpan.FromMinutes(1), async () =>
         {
-            var catchUp = new SourceCatchUp(new FakeRunningPrimary(time) { Survey = survey }, time, isSourceDemoted);
+            var catchUp = new SourceCatchUp(new FakeRunningPrimary(time) { Survey = survey }, time);
             var result = await catchUp.ReceiveAsync(Source, CancellationToken.None);
             outcome = (result, (int)(time.Now - startedAt).TotalSeconds);
         });

@@ -65,8 +65,8 @@ internal static class RequestAdmission
             ),
 
             // Only a standby leader admits this request, so there is a remote primary.
-            OperatorRequest.CheckPromotion check => new RequestPlan.Run(
-                new JobSpec.CheckPromotion(view.GetRemotePrimary()!, check.IsSourceDemoted),
+            OperatorRequest.CheckPromotion => new RequestPlan.Run(
+                new JobSpec.CheckPromotion(view.GetRemotePrimary()!),
                 PromotionCheck.ToResponse
             ),
             _ => null,

@@ -62,10 +62,7 @@ public abstract record OperatorRequest
     /// <c>POST /check-promotion</c>: check whether this standby leader has received every commit of the cluster that it
     /// replicates from.
     /// </summary>
-    /// <param name="IsSourceDemoted">
-    /// Whether the client has verified that the source has no primary, so that its hosts need not be reachable.
-    /// </param>
-    public sealed record CheckPromotion(bool IsSourceDemoted = false) : OperatorRequest("a check for missing commits");
+    public sealed record CheckPromotion() : OperatorRequest("a check for missing commits");
 
     /// <summary>SIGHUP or <c>POST /reload</c>: read the local configuration again.</summary>
     public sealed record Reload() : OperatorRequest("a reload");

@@ -161,8 +161,7 @@ public abstract record JobSpec
     /// Checks whether promoting this standby cluster would lose commits. Works like <see cref="ReceiveRemainingWal"/>,
     /// but runs at an operator's request, before <c>standby_cluster</c> is removed.
     /// </summary>
-    /// <param name="IsSourceDemoted">Whether the client has verified that the source has no primary.</param>
-    public sealed record CheckPromotion(Upstream Source, bool IsSourceDemoted) : JobSpec
+    public sealed record CheckPromotion(Upstream Source) : JobSpec
     {
         public override string Label => $"checking for missing commits of {Source.Name}";
     }

@@ -49,8 +49,7 @@ internal sealed class OperatorEndpoints(
         routes.MapPost("/reload", loop.Reload).Describe("Read the local configuration again", 202);
         routes
             .MapPost("/check-promotion", CheckPromotionAsync)
-            .Describe("Whether this standby cluster has every commit of its source", 200, 409, 412)
-            .WithMetadata(new EndpointInput("""{"source_demoted":false}"""));
+            .Describe("Whether this standby cluster has every commit of its source", 200, 409, 412);
 
         // Patroni acts on this request only on Windows.
         routes.MapPost("/sigterm", () => HttpReply.Text(202, "shutdown scheduled")).Describe("Has no effect", 202);
@@ -131,11 +130,8 @@ internal sealed class OperatorEndpoints(
         return await loop.SendAsync(request, reinitialize);
     }
 
-    private Task<HttpReply> CheckPromotionAsync(HttpRequest request)
-    {
-        var body = RequestBody.ParseOptional(request);
-        return loop.SendAsync(request, new OperatorRequest.CheckPromotion(IsFlagSet(body, "source_demoted")));
-    }
+    private Task<HttpReply> CheckPromotionAsync(HttpRequest request) =>
+        loop.SendAsync(request, new OperatorRequest.CheckPromotion());
 
     private static bool IsFlagSet(JsonElement? body, string name) =>
         body is not null
