@@ -12,6 +12,9 @@ auth_query: SELECT * FROM pgbouncer.get_auth($1)
 admin_users: pgbouncer_auth
 server_login_retry: 1
 server_connect_timeout: 5
+tcp_user_timeout: 15000
+tcp_keepidle: 2
+tcp_keepintvl: 1
 ignore_startup_parameters: extra_float_digits
 log_connections: 0
 log_disconnections: 0

@@ -59,17 +59,14 @@ public class FollowLeaderTests : PoolerTestBase
         await stop.CancelAsync();
         await client;
 
-        await AssertFailoverFreesThePoolAsync(leader, pooler);
-        if ((await pooler.RunAsync("SHOW CLIENTS"))[0].ContainsKey("id"))
-        {
-            await ExecuteAsync(idleClient, "SELECT 'PgBouncer 1.24 keeps its idle clients'");
-        }
+        await AssertFailoverMovesThePoolAsync(leader, pooler, follower);
+        await ExecuteAsync(idleClient, "SELECT 'idle clients stay connected'");
 
         follower.Send(Signal.Terminate);
         Assert.Equal(0, await follower.WaitForExitAsync(LongTimeout));
     }
 
-    private async Task AssertFailoverFreesThePoolAsync(TestNode leader, PgBouncerServer pooler)
+    private async Task AssertFailoverMovesThePoolAsync(TestNode leader, PgBouncerServer pooler, ChildProcess follower)
     {
         await WaitForCandidatesAsync(leader);
         await leader.Rest.PatchConfigAsync(
@@ -91,6 +88,15 @@ public class FollowLeaderTests : PoolerTestBase
         LinuxProcesses.KillAll(() => [.. leader.GetPostgresProcesses().Where(process => process.Pid != backend)]);
 
         var commit = ExecuteAsync(transaction, "COMMIT");
+        var canDisconnectClients = (await pooler.RunAsync("SHOW CLIENTS"))[0].ContainsKey("id");
+        if (!canDisconnectClients)
+        {
+            // Before PgBouncer 1.24, only the kernel ends the connection. No packet is lost here, so the test ends it.
+            await Eventually.HoldsAsync("the follower reports the connection", LongTimeout, () =>
+                LogEntry.ReadAll(follower.Spec.LogFile).Any(entry => entry.Is(LogId.PoolerKeepsConnections))
+            );
+            LinuxProcesses.Send(backend, Signal.Kill);
+        }
 
         var error = await Assert.ThrowsAnyAsync<NpgsqlException>(() => commit);
         Assert.IsNotType<TimeoutException>(error.InnerException);

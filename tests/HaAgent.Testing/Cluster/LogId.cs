@@ -89,6 +89,7 @@ public enum LogId
     ChangedFileUnusable = 6941,
     DnsProblem = 6942,
     PoolerRepointed = 7002,
+    PoolerKeepsConnections = 7007,
     Following = 7040,
     PoolerNotConfigured = 7049,
     HaProxyPushReady = 7100,

@@ -37,9 +37,6 @@ public sealed record PoolUsage(string Database, int Clients, int WaitingClients,
     /// <summary>Whether a server connection is being opened.</summary>
     public bool IsConnecting { get; init; }
 
-    /// <summary>Whether a client's cancel request is being forwarded.</summary>
-    public bool IsCanceling { get; init; }
-
     public bool IsSessionPool { get; init; }
 }
 
@@ -55,7 +52,6 @@ public sealed record ServerUse(string Database, bool IsSessionPool, string Ident
 public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, TimeProvider clock) : IAsyncDisposable
 {
     private const string AdminDatabase = "pgbouncer";
-    private const string ClientLimit = "max_client_conn";
     private const string LoginRetry = "server_login_retry";
 
     /// <summary>
@@ -66,7 +62,6 @@ public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, T
 
     private const int AbandonedLoginSeconds = 10;
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan LoginPollInterval = TimeSpan.FromMilliseconds(20);
     private static readonly string[] HarmlessResumeErrors = ["not paused", "no such database"];
     private static readonly string[] ServerCountColumns = ["sv_active", "sv_idle", "sv_used", "sv_tested"];
 
@@ -215,7 +210,6 @@ public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, T
                 User = row("user"),
                 IsConnecting = ToInteger(row("sv_login")) > 0,
                 IsSessionPool = row("pool_mode") == "session",
-                IsCanceling = ToInteger(row("cl_active_cancel_req")) + ToInteger(row("cl_waiting_cancel_req")) > 0,
             },
         ];
 
@@ -281,21 +275,13 @@ public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, T
         await SetAsync(LoginRetry, configured);
     }
 
-    /// <summary>
-    /// Restores a temporary setting that an interrupted <see cref="RetryServerLoginsAsync"/> or
-    /// <see cref="TryDisconnectAsync"/> has left in force.
-    /// </summary>
+    /// <summary>Restores the setting that an interrupted <see cref="RetryServerLoginsAsync"/> has changed.</summary>
     /// <param name="settings">The result of <see cref="GetSettingsAsync"/>.</param>
     public async Task RestoreSettingsAsync(
         IReadOnlyDictionary<string, string> settings,
         CancellationToken cancellationToken
     )
     {
-        if (settings[ClientLimit] is ['-', .. var configured])
-        {
-            await SetAsync(ClientLimit, configured);
-        }
-
         if (settings[LoginRetry] == ShortLoginRetry)
         {
             await ReloadAsync([], cancellationToken);
@@ -304,10 +290,19 @@ public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, T
 
     /// <summary>Changes a setting until the next reload.</summary>
     public Task SetAsync(string name, string value) =>
-        ExecuteAsync([FormatSet(name, value)], [], CancellationToken.None);
+        ExecuteAsync(
+            [$"SET {name} = '{value.Replace("'", "''", StringComparison.Ordinal)}'"],
+            [],
+            CancellationToken.None
+        );
 
-    /// <summary>Disconnects only the clients that use a server connection from before a reload.</summary>
-    /// <returns>False if nothing was done, as before PgBouncer 1.24, or if a connection has no client.</returns>
+    /// <summary>Disconnects the clients that use a server connection from before a reload.</summary>
+    /// <returns>
+    /// False if such a connection remains: before PgBouncer 1.24, or because it is being tested and has no client.
+    /// </returns>
+    /// <remarks>
+    /// <c>KILL</c> would close those too, but can crash PgBouncer during a client's login or cancel request.
+    /// </remarks>
     public async Task<bool> TryDisconnectObsoleteAsync(string database, CancellationToken cancellationToken)
     {
         string[] ids =
@@ -319,52 +314,9 @@ public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, T
             where server("database") == database && IsObsolete(server)
             select clients.FirstOrDefault()?.Invoke("id") ?? "",
         ];
-        if (ids.Contains(""))
-        {
-            return false;
-        }
-
-        await ExecuteAsync([.. ids.Select(id => $"KILL_CLIENT {id}")], ["not found"], cancellationToken);
-        return true;
-    }
-
-    /// <summary>Closes all client and server connections of a database that is not paused.</summary>
-    /// <returns>
-    /// False if nothing was done, because the database is forwarding a cancel request, or because the agent of another
-    /// cluster is doing the same in this pooler.
-    /// </returns>
-    public async Task<bool> TryDisconnectAsync(string database, CancellationToken cancellationToken)
-    {
-        var limit = (await GetSettingsAsync(cancellationToken))[ClientLimit];
-        if (limit.StartsWith('-') || await IsCancelingAsync(database, cancellationToken))
-        {
-            return false;
-        }
-
-        // KILL frees the pool of a client that is logging in, which makes that client hang or PgBouncer crash. DISABLE
-        // would not prevent that, because it rejects a client only after its authentication.
-        string[] commands = [];
-        try
-        {
-            // A negative limit rejects new clients. If this agent dies, the next one only has to remove the sign.
-            await SetAsync(ClientLimit, $"-{limit}");
-            await WaitForLoginsAsync(database, cancellationToken);
-
-            // KILL also pauses the database. RESUME is in the same write, so that it arrives even if this process dies.
-            commands = await IsCancelingAsync(database, cancellationToken)
-                ? []
-                : [.. ForEach("KILL", [database]), .. ForEach("RESUME", [database])];
-        }
-        finally
-        {
-            await ExecuteAsync(
-                [.. commands, FormatSet(ClientLimit, limit)],
-                ["already", "not paused"],
-                CancellationToken.None
-            );
-        }
-
-        return commands is not [];
+        var commands = ids.Where(id => id != "").Select(id => $"KILL_CLIENT {id}");
+        await ExecuteAsync([.. commands], ["not found"], cancellationToken);
+        return !ids.Contains("");
     }
 
     /// <summary>Reloads the configuration, and resumes the given databases as <see cref="ResumeAsync"/> does.</summary>
@@ -400,30 +352,6 @@ public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, T
         [.. databases.Select(database => $"{command} {PostgresQueries.QuoteIdentifier(database)}")];
 
     private static int ToInteger(string text) => Digits.TryParse(text, out int number) ? number : 0;
-
-    private static string FormatSet(string name, string value) =>
-        $"SET {name} = '{value.Replace("'", "''", StringComparison.Ordinal)}'";
-
-    /// <summary>KILL crashes PgBouncer 1.18 while it forwards a cancel request.</summary>
-    private async Task<bool> IsCancelingAsync(string database, CancellationToken cancellationToken) =>
-        (await GetPoolsAsync(cancellationToken)).Any(pool => pool.Database == database && pool.IsCanceling);
-
-    /// <summary>Waits until no client is logging in to a database, but for at most about half a second.</summary>
-    /// <remarks>The login of a client on the lost host would last until <c>client_login_timeout</c>.</remarks>
-    private async Task WaitForLoginsAsync(string database, CancellationToken cancellationToken)
-    {
-        const int MaxPolls = 25;
-        for (var poll = 0; poll < MaxPolls; poll++)
-        {
-            var sockets = await ShowAsync("SOCKETS", cancellationToken);
-            if (!sockets.Any(socket => socket("state") == "cl_login" && socket("database") == database))
-            {
-                return;
-            }
-
-            await Task.Delay(LoginPollInterval, clock, cancellationToken);
-        }
-    }
 
     /// <summary>Returns each row as a function from column name to text, because the columns vary by version.</summary>
     private async Task<IEnumerable<Func<string, string>>> ShowAsync(string subject, CancellationToken cancellationToken)

@@ -22,18 +22,18 @@ internal static partial class PgBouncerLog
     public static partial void Repointed(ILogger logger, SqlAddress pooler, NodeName leader, SqlAddress server);
 
     [LoggerMessage(
-        EventId = 7003,
-        Level = LogLevel.Warning,
-        Message = "Disconnected the clients of the database {Database} from PgBouncer, because it still waited for the former leader"
-    )]
-    public static partial void Disconnected(ILogger logger, string database);
-
-    [LoggerMessage(
         EventId = 7004,
         Level = LogLevel.Warning,
         Message = "Disconnected those clients of the database {Database} from PgBouncer that still waited for the former leader"
     )]
     public static partial void DisconnectedObsolete(ILogger logger, string database);
+
+    [LoggerMessage(
+        EventId = 7007,
+        Level = LogLevel.Warning,
+        Message = "PgBouncer keeps connections of the database {Database} to the former leader. They occupy the pool until its tcp_user_timeout ends them"
+    )]
+    public static partial void KeepsConnections(ILogger logger, string database);
 
     [LoggerMessage(
         EventId = 7005,

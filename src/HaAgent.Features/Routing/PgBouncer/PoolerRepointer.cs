@@ -16,9 +16,6 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
     /// <summary>How often a reload is repeated while it has no effect.</summary>
     private static readonly TimeSpan ReloadRetryInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long a pool may stay occupied while the kernel is about to close its connections.</summary>
-    private static readonly TimeSpan TcpTimeoutGrace = TimeSpan.FromSeconds(5);
-
     /// <summary>How long <c>server_login_retry</c> is suspended while the clients reconnect after a takeover.</summary>
     private static readonly TimeSpan ReconnectPeriod = TimeSpan.FromSeconds(1);
 
@@ -28,7 +25,6 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
     /// <summary>The databases that a reload has moved. Any other has a fixed server.</summary>
     private readonly HashSet<string> _following = [];
     private Instant _mayReloadAt;
-    private Instant _repointedAt;
     private bool _hasFileChanged;
     private bool _mayUseFormerLeader;
     private TakeoverStage _takeover;
@@ -76,7 +72,7 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
         {
             if (_takeover == TakeoverStage.RetryLogins)
             {
-                // PgBouncer counts a server login that RELOAD or KILL has interrupted as a failure.
+                // PgBouncer counts a server login that RELOAD has interrupted as a failure.
                 _takeover = TakeoverStage.None;
                 await _console.RetryServerLoginsAsync(ReconnectPeriod);
             }
@@ -99,7 +95,7 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
 
             Report(problem);
             Problem = problem is null ? null : CreateCheck().ReportNotRepointed(problem);
-            var isSettled = problem is null && !_mayUseFormerLeader && !Outage.IsActive;
+            var isSettled = problem is null && !Outage.IsActive;
             var hasSameLeader = previous is not null && context.FindTarget() == previous;
             EndOfRest = isSettled && hasSameLeader ? _console.WaitForInputAsync() : null;
             return new PoolerReading(
@@ -188,14 +184,14 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
         {
             _mayUseFormerLeader |= _applied is not null && _applied.Name != target.Name;
             _applied = target;
-            _repointedAt = context.Now;
             PgBouncerLog.Repointed(context.Logger, address, target.Name, target.Server);
         }
 
         if (_mayUseFormerLeader)
         {
-            _mayUseFormerLeader = !await TryDisconnectFromFormerLeaderAsync(target, databases, cancellationToken);
-            if (_takeover == TakeoverStage.Disconnect && !_mayUseFormerLeader)
+            await DisconnectFromFormerLeaderAsync(target, databases, cancellationToken);
+            _mayUseFormerLeader = false;
+            if (_takeover == TakeoverStage.Disconnect)
             {
                 _takeover = TakeoverStage.RetryLogins;
                 wake();
@@ -238,8 +234,7 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
     /// A server that was stopped has closed its connections. Connections that are still in use lead to a lost or frozen
     /// host, and would fill the pool until TCP times out.
     /// </summary>
-    /// <returns>False if the step must be repeated later.</returns>
-    private async Task<bool> TryDisconnectFromFormerLeaderAsync(
+    private async Task DisconnectFromFormerLeaderAsync(
         PoolerTarget target,
         IReadOnlyList<PooledDatabase> databases,
         CancellationToken cancellationToken
@@ -249,34 +244,18 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
             .Where(database => database.Server == target.Server && !database.IsPaused)
             .Select(database => database.Name)
             .Where(_following.Contains);
-        var isComplete = true;
         foreach (var name in following.Intersect(await _console.GetObsoleteDatabasesAsync(cancellationToken)))
         {
             if (await _console.TryDisconnectObsoleteAsync(name, cancellationToken))
             {
                 PgBouncerLog.DisconnectedObsolete(context.Logger, name);
             }
-            else if (
-                !await MayTimeOutSoonAsync(cancellationToken)
-                && await _console.TryDisconnectAsync(name, cancellationToken)
-            )
-            {
-                PgBouncerLog.Disconnected(context.Logger, name);
-            }
             else
             {
-                isComplete = false;
+                PgBouncerLog.KeepsConnections(context.Logger, name);
             }
         }
-
-        return isComplete;
     }
-
-    /// <summary>An early takeover ends long before any TCP timeout.</summary>
-    private async Task<bool> MayTimeOutSoonAsync(CancellationToken cancellationToken) =>
-        _takeover != TakeoverStage.Disconnect
-        && context.Now < _repointedAt + TcpTimeoutGrace
-        && (await _console.GetSettingsAsync(cancellationToken)).GetValueOrDefault("tcp_user_timeout", "0") != "0";
 
     private static string? FindOutdatedEntry(
         PoolerTarget target,

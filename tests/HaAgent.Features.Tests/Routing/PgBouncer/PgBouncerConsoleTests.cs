@@ -5,7 +5,6 @@ using HaAgent.Postgres.Connections.Sql;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
 using HaAgent.Testing.PgBouncer;
-using Npgsql;
 
 namespace HaAgent.Features.Tests.Routing.PgBouncer;
 
@@ -124,66 +123,13 @@ public sealed class PgBouncerConsoleTests : IDisposable
 
         await console.BeginPauseAsync([Database], Token);
         await console.ResumeAsync([Database], Token);
-        Assert.True(await console.TryDisconnectAsync(Database, Token));
 
         // This command fails unless the pooler is still paused.
         await pooler.RunAsync("RESUME");
         Assert.False((await pooler.GetDatabaseAsync()).IsPaused);
     }
 
-    [Fact]
-    public async Task DisconnectsClientThatIsLoggingIn()
-    {
-        await using var pooler = await StartAsync();
-        await using var console = Connect(SqlAddress.Parse(pooler.Address)!, []);
-        var settings = await console.GetSettingsAsync(Token);
-        var (isAsked, password) = (new TaskCompletionSource(), new TaskCompletionSource<string>());
-        await using var source = new NpgsqlDataSourceBuilder(GetConnectionString(pooler))
-            .UsePasswordProvider(
-                _ => "",
-                async (_, _) =>
-                {
-                    isAsked.SetResult();
-                    return await password.Task;
-                }
-            )
-            .Build();
-        var login = source.OpenConnectionAsync(Token).AsTask();
-        await isAsked.Task;
-
-        var disconnection = console.TryDisconnectAsync(Database, Token);
-        await Eventually.HoldsAsync(
-            "the console waits for the login, or is done",
-            TimeSpan.FromMinutes(1),
-            async () =>
-                disconnection.IsCompleted
-                || (await pooler.RunAsync("SHOW CONFIG")).Any(row =>
-                    row["key"] == "max_client_conn" && row["value"] == "-100"
-                ),
-            Token
-        );
-        password.SetResult(PgBouncerServer.AdminPassword);
-
-        Assert.True(await disconnection);
-        Assert.Equal("database removed", (await Assert.ThrowsAsync<PostgresException>(() => login)).MessageText);
-        Assert.Equal(settings, await console.GetSettingsAsync(Token));
-    }
-
-    [Fact]
-    public async Task NegativeClientLimitRejectsNewClients()
-    {
-        await using var pooler = await StartAsync();
-        await pooler.RunAsync("SET max_client_conn = '-100'");
-        await using var source = NpgsqlDataSource.Create(GetConnectionString(pooler));
-
-        var rejection = await Assert.ThrowsAsync<PostgresException>(() => source.OpenConnectionAsync(Token).AsTask());
-
-        Assert.Contains("max_client_conn", rejection.MessageText, StringComparison.Ordinal);
-    }
-
     [Theory]
-    [InlineData("max_client_conn", "-70", "70")]
-    [InlineData("max_client_conn", "0", "0")]
     [InlineData("server_login_retry", "0.001", "1")]
     [InlineData("server_login_retry", "0", "0")]
     public async Task RestoresOnlyItsOwnTemporarySettings(string name, string value, string expected)
@@ -224,9 +170,6 @@ public sealed class PgBouncerConsoleTests : IDisposable
         login["password"] ??= PgBouncerServer.AdminPassword;
         return new PgBouncerConsole(address, UserCredentials.Read(login, "test"), _clock);
     }
-
-    private static string GetConnectionString(PgBouncerServer pooler) =>
-        $"Host=127.0.0.1;Port={pooler.Port};Database={Database};Username={PgBouncerServer.AdminUser};SSL Mode=Disable;GSS Encryption Mode=Disable";
 
     /// <summary>
     /// Scales the console's timeout, so that the tests neither wait for it nor fail on a busy machine.
