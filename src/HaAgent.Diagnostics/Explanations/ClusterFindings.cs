@@ -298,10 +298,10 @@ public static class ClusterFindings
         }
 
         // The election compares the WAL that the members have received, and assumes that they can replay it.
-        if (successors.All(successor => survey.HasFinding(successor.Name, FindingCatalog.WalMismatch)))
+        if (successors.All(successor => survey.HasFinding(successor.Name, FindingCatalog.WalUnusable)))
         {
             return FindingCatalog.NoFailoverCandidate.Critical(
-                "the member that would be elected cannot replay its WAL",
+                "the member that would be elected cannot replay the leader's WAL",
                 successors[0].Name.Value,
                 "Replace its data with a base backup of the leader.",
                 survey.GetCommands(successors[0].Name).Reinit(fromLeader: true)

@@ -58,7 +58,7 @@ internal sealed class CheckFeature : IAgentFeature
     {
         try
         {
-            return HostChecks.CheckApi(RestApiOptions.Read(local.Root), new(local.Scope, local.Name));
+            return HostChecks.CheckApi(RestApiOptions.Read(local.Root));
         }
         catch (ConfigurationException)
         {

@@ -72,9 +72,7 @@ internal sealed class DoctorEndpoints : IRestEndpoints
         var mayReadDetails = await MayReadFilesAsync(request);
         return await RespondAsync(request, _diagnosis, shared =>
         {
-            var findings = shared.Findings.Select(finding =>
-                mayReadDetails ? finding.RevealCommand() : finding with { Detail = null }
-            );
+            var findings = shared.Findings.Select(finding => mayReadDetails ? finding : finding with { Detail = null });
             var reply = shared with { ReceivedAt = receivedAt, SentAt = _clock.GetUtcNow(), Findings = [.. findings] };
             return JsonSerializer.SerializeToUtf8Bytes(reply, DoctorJson.Default.DiagnosisReply);
         });

@@ -254,10 +254,6 @@ internal sealed class OperationService : BackgroundService, IOperationHost
         }
     }
 
-    private static bool PreventsStart(Finding finding)
-    {
-        var isOfSettings =
-            finding.Kind == FindingCatalog.LibraryMissing || finding.Kind == FindingCatalog.ConfigFileError;
-        return (finding.IsOfServerCertificate || isOfSettings) && !finding.IsSilenced;
-    }
+    private static bool PreventsStart(Finding finding) =>
+        (finding.IsOfServerCertificate || finding.Kind == FindingCatalog.ConfigFileError) && !finding.IsSilenced;
 }

@@ -30,10 +30,6 @@ public sealed class AdviceCommands(string scope, NodeName member)
     /// <param name="pids">The process IDs, separated by spaces.</param>
     public static string Signal(string signal, string pids) => Join(["kill", "-s", signal, .. pids.Split(' ')]);
 
-    /// <summary>Creates a directory if it is missing, and lets a user write to it.</summary>
-    public static string ProvideDirectory(string path, string user) =>
-        Join(["install", "-d", "-m", "750", "-o", user, path]);
-
     public static string SynchronizeClock() => "timedatectl set-ntp true";
 
     public static string ShowPoolerStatus() => "systemctl status pgbouncer haagent-pgbouncer";
@@ -129,15 +125,6 @@ public sealed class AdviceCommands(string scope, NodeName member)
     public string AbortOperation() => Ctl("operation abort");
 
     public string AbortBackup() => Ctl("operation abort", "--backup");
-
-    /// <summary>Runs all checks, and shows their confidential parts.</summary>
-    public string Doctor() => Ctl("doctor");
-
-    /// <summary>Turns lines of a configuration file into comments, and reloads the member.</summary>
-    /// <param name="file">The absolute path.</param>
-    /// <param name="lines">An address in the syntax of <c>sed</c>.</param>
-    public string CommentOut(string file, string lines) =>
-        $"{Join(["sed", "-i", "--follow-symlinks", $"{lines} s/^/#/", file])} && {Ctl("reload", member.Value, "--force")}";
 
     public string EditConfig() => Ctl("edit-config");
 

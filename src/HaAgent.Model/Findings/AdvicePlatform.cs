@@ -15,24 +15,15 @@ public readonly record struct AdvicePlatform(bool IsContainer, string? Kubernete
     private Finding AddCtlOptions(Finding finding)
     {
         const string Program = "haagentctl ";
-        if (finding.Command is not { } command || string.IsNullOrEmpty(CtlOptions))
+        if (finding.Command?.StartsWith(Program, StringComparison.Ordinal) != true || string.IsNullOrEmpty(CtlOptions))
         {
             return finding;
         }
 
-        // The name of the program can also occur in a quoted argument, which must not change.
-        var start = command.Split(' ')[0] switch
+        return finding with
         {
-            "haagentctl" => 0,
-            "sed" => command.LastIndexOf(Program, StringComparison.Ordinal),
-            _ => -1,
+            Command = finding.Command.Insert(Program.Length, $"{CtlOptions} "),
         };
-        return start < 0
-            ? finding
-            : finding with
-            {
-                Command = command.Insert(start + Program.Length, $"{CtlOptions} "),
-            };
     }
 
     private Finding AdaptHostCommand(Finding finding, string scope)

@@ -37,10 +37,6 @@ public sealed record Finding(string Id, Question Question, Severity Severity, st
     /// <summary>The <see cref="AdviceCommands">command</see> to run next; null if no command would help.</summary>
     public string? Command { get; init; }
 
-    /// <summary>Replaces <see cref="Command"/> for a reader who may see the <see cref="Detail"/>.</summary>
-    [JsonIgnore]
-    public string? ConfidentialCommand { get; init; }
-
     public bool IsSilenced { get; init; }
 
     /// <summary>Whether PostgreSQL has not loaded its own certificate. Only the member itself knows this.</summary>
@@ -72,17 +68,6 @@ public sealed record Finding(string Id, Question Question, Severity Severity, st
 
     /// <summary>Returns a copy with other advice.</summary>
     public Finding WithRemedy(string advice, string? command) => this with { Advice = advice, Command = command };
-
-    /// <summary>Returns a copy whose command only <c>haagentctl doctor</c> shows.</summary>
-    public Finding HideCommand(AdviceCommands commands) =>
-        this with
-        {
-            Command = commands.Doctor(),
-            ConfidentialCommand = Command,
-        };
-
-    /// <summary>Returns a copy for a reader who may see the <see cref="Detail"/>.</summary>
-    public Finding RevealCommand() => this with { Command = ConfidentialCommand ?? Command };
 
     /// <summary>Returns the advice, followed by the command if there is one.</summary>
     public string? DescribeRemedy() => Command is null ? Advice : $"{Advice} Command: {Command}";

@@ -59,17 +59,11 @@ public static class FindingCatalog
     public static readonly FindingKind SlotRecreated = Add("slot_recreated", Failover, Risk | InTable);
 
     // The messages in PostgreSQL's log.
-    public static readonly FindingKind WalRemoved = Add("wal_removed", Failover);
-    public static readonly FindingKind WalMismatch = Add("wal_mismatch", Failover);
-    public static readonly FindingKind ReplicationFailed = Add("replication_failed", Failover);
+    public static readonly FindingKind WalUnusable = Add("wal_unusable", Failover);
     public static readonly FindingKind ServerError = Add("server_error", Failover);
     public static readonly FindingKind ServerCrashed = Add("server_crashed", Writes);
-    public static readonly FindingKind DataCorrupt = Add("data_corrupt", Writes);
     public static readonly FindingKind LoginsRefused = Add("logins_refused", Writes);
-    public static readonly FindingKind WritesRefused = Add("writes_refused", Writes);
     public static readonly FindingKind QueriesFailing = Add("queries_failing", Writes);
-    public static readonly FindingKind WorkerFailing = Add("worker_failing", Writes);
-    public static readonly FindingKind RecoveryConflicts = Add("recovery_conflicts", Failover);
 
     // The DCS.
     public static readonly FindingKind DcsUnreachable = Add("dcs_unreachable", Failover);
@@ -87,32 +81,22 @@ public static class FindingCatalog
 
     // PostgreSQL's settings, sessions, slots and archive.
     public static readonly FindingKind ReadOnly = Add("read_only", Writes, Indirect);
-    public static readonly FindingKind ReadOnlyDefault = Add("read_only_default", Writes, Setup);
     public static readonly FindingKind CommitsWaiting = Add("commits_waiting", Writes);
     public static readonly FindingKind LockQueue = Add("lock_queue", Writes, Risk);
     public static readonly FindingKind ConnectionsExhausted = Add("connections_exhausted", Writes, Indirect);
-    public static readonly FindingKind ConnectionLimit = Add("connection_limit", Writes);
-    public static readonly FindingKind PasswordExpired = Add("password_expired", Writes, Setup | OfRole);
     public static readonly FindingKind RoleDisabled = Add("role_disabled", Writes, OfRole);
-    public static readonly FindingKind LibraryMissing = Add("library_missing", Writes, Indirect);
     public static readonly FindingKind ConfigFileError = Add("config_file_error", Writes);
-    public static readonly FindingKind IdleTransaction = Add("idle_transaction", Writes);
-    public static readonly FindingKind PreparedTransaction = Add("prepared_transaction", Writes);
-    public static readonly FindingKind XminHorizon = Add("xmin_horizon", Writes);
     public static readonly FindingKind Wraparound = Add("wraparound", Writes);
-    public static readonly FindingKind AutovacuumOff = Add("autovacuum_off", Writes, Setup);
     public static readonly FindingKind ChecksumFailure = Add("checksum_failure", Writes, Risk);
     public static readonly FindingKind SlotFillsDisk = Add("slot_fills_disk", Writes, Risk);
     public static readonly FindingKind SlotRetainsWal = Add("slot_retains_wal", Writes);
     public static readonly FindingKind SlotLost = Add("slot_lost", Failover);
     public static readonly FindingKind ReplicationLimit = Add("replication_limit", Failover, Shared);
     public static readonly FindingKind ReplayBlocked = Add("replay_blocked", Failover);
-    public static readonly FindingKind ReplayDelayed = Add("replay_delayed", Failover, Setup);
-    public static readonly FindingKind DelayedCandidate = Add("delayed_candidate", Failover);
+    public static readonly FindingKind ReplayDelayed = Add("replay_delayed", Failover);
     public static readonly FindingKind ParameterOverridden = Add("parameter_overridden", Failover);
     public static readonly FindingKind ArchiveFailing = Add("archive_failing", Restore, Decisive);
     public static readonly FindingKind ArchiveLag = Add("archive_lag", Restore);
-    public static readonly FindingKind ArchiveTimeoutOff = Add("archive_timeout_off", Restore, Setup);
     public static readonly FindingKind ArchiveOff = Add("archive_off", Restore, Setup | Decisive);
     public static readonly FindingKind ArchiveSuspended = Add("archive_suspended", Restore, Shared | Decisive);
     public static readonly FindingKind ArchiveOnSource = Add("archive_on_source", Restore, Setup);
@@ -142,20 +126,13 @@ public static class FindingCatalog
     public static readonly FindingKind DnsLookup = Add("dns_lookup", Failover);
 
     // The paths of the applications.
-    public static readonly FindingKind PoolerErrors = Add("pooler_errors", Writes);
     public static readonly FindingKind PoolerDown = Add("pooler_down", Writes, Indirect);
-    public static readonly FindingKind PoolerLogin = Add("pooler_login", Failover);
-    public static readonly FindingKind PoolerNotRepointed = Add("pooler_not_repointed", Writes);
+    public static readonly FindingKind PoolerUnmanaged = Add("pooler_unmanaged", Failover);
     public static readonly FindingKind PoolerNotFollowing = Add("pooler_not_following", Writes, Indirect);
     public static readonly FindingKind PoolerPaused = Add("pooler_paused", Writes, Indirect);
-    public static readonly FindingKind PoolerSuspended = Add("pooler_suspended", Writes, Indirect);
     public static readonly FindingKind PoolerFull = Add("pooler_full", Writes, Indirect);
     public static readonly FindingKind PoolerNoServer = Add("pooler_no_server", Writes, Indirect);
-    public static readonly FindingKind PoolerClientsWaiting = Add("pooler_clients_waiting", Writes);
-    public static readonly FindingKind PoolerExhaustsServer = Add("pooler_exhausts_server", Writes);
-    public static readonly FindingKind PoolerLoginRetry = Add("pooler_login_retry", Failover, Setup);
-    public static readonly FindingKind PoolerMinPoolSize = Add("pooler_min_pool_size", Failover, Setup);
-    public static readonly FindingKind PoolerSessionMode = Add("pooler_session_mode", Failover, Setup);
+    public static readonly FindingKind PoolerSetting = Add("pooler_setting", Failover, Setup);
     public static readonly FindingKind HaProxyUnreachable = Add("haproxy_unreachable", Writes);
     public static readonly FindingKind HaProxyNoPrimary = Add("haproxy_no_primary", Writes, Indirect);
     public static readonly FindingKind HaProxyWrongServer = Add("haproxy_wrong_server", Writes);
@@ -170,21 +147,16 @@ public static class FindingCatalog
     public static readonly FindingKind DataDirectoryReplaced = Add("data_directory_replaced", Failover, Risk);
     public static readonly FindingKind DiskSpace = Add("disk_space", Writes, Risk);
     public static readonly FindingKind OldDataKept = Add("old_data_kept", Failover, Setup);
-    public static readonly FindingKind DiskInodes = Add("disk_inodes", Writes, Risk);
     public static readonly FindingKind DiskFull = Add("disk_full", Writes, Risk);
     public static readonly FindingKind CertificateExpired = Add("certificate_expired", Failover, Risk);
     public static readonly FindingKind CertificateExpiring = Add("certificate_expiring", Security, Risk);
     public static readonly FindingKind CertificateNotLoaded = Add("certificate_not_loaded", Security);
     public static readonly FindingKind PrePromoteUnusable = Add("pre_promote_unusable", Failover);
-    public static readonly FindingKind GuardOff = Add("guard_off", Failover, Setup);
-    public static readonly FindingKind WatchdogUnused = Add("watchdog_unused", Failover, Setup);
+    public static readonly FindingKind FencingOff = Add("fencing_off", Failover, Setup);
     public static readonly FindingKind EventJournal = Add("event_journal", Failover);
     public static readonly FindingKind ApiOpen = Add("api_open", Security, Setup | Decisive);
-    public static readonly FindingKind HbaTrust = Add("hba_trust", Security, Setup | Decisive);
-    public static readonly FindingKind PoolerTrust = Add("pooler_trust", Security, Setup | Decisive);
-    public static readonly FindingKind HbaBypassed = Add("hba_bypassed", Security, Setup);
-    public static readonly FindingKind ApiNoTls = Add("api_no_tls", Security, Setup);
-    public static readonly FindingKind PostgresNoTls = Add("postgres_no_tls", Security, Setup);
+    public static readonly FindingKind TrustAuthentication = Add("trust_authentication", Security, Setup | Decisive);
+    public static readonly FindingKind TlsOff = Add("tls_off", Security, Setup);
 
     // The differences between the members.
     public static readonly FindingKind MemberDrift = Add("member_drift", Failover);

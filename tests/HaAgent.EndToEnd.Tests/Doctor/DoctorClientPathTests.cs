@@ -52,6 +52,10 @@ public class DoctorClientPathTests : DoctorTestBase
         await client.OpenAsync();
         await WaitForCauseAsync("haproxy_full");
 
+        settings["haagent"]!["haproxy"]!["backends"]!["typo"] = "/replica";
+        Reload(leader, leader.Configuration with { LocalOverrides = settings });
+        await WaitForProblemsAsync("warning haproxy_push_ineffective .*typo");
+
         await haproxy.Process.KillAsync();
         await WaitForCauseAsync("haproxy_unreachable");
 
@@ -88,7 +92,6 @@ public class DoctorClientPathTests : DoctorTestBase
         Assert.Equal("no", report.GetAnswer("writes"));
 
         node.WriteConfiguration(faulty.WithFloatingIp(network.FloatingAddress));
-        Assert.Equal("systemctl restart haagent", report.GetCommand("floating_ip_not_listening"));
         await node.StopAsync(LongTimeout);
         node.Start();
 

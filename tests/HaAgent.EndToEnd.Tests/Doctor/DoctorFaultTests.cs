@@ -37,8 +37,8 @@ public class DoctorFaultTests : DoctorTestBase
         await CauseLastingFaultsAsync();
         var result = await WaitForOnlyProblemsAsync(
             @"warning clock_skew c: the clock is ahead of that of [ab] \(by (29|30|31)",
-            "warning guard_off c: haagent.guard is off and no watchdog",
-            "warning watchdog_unused c: .*/dev/missing",
+            "warning fencing_off c: haagent.guard is off and no watchdog",
+            "warning fencing_off c: .*/dev/missing",
             "critical certificate_expired c: the certificate in restapi.cafile has expired",
             "warning replication_login c: the replication login fails: the password is rejected .on a.: 28P01",
             "warning rewind_login [abc]: .* pg_catalog.pg_ls_dir",
@@ -57,7 +57,7 @@ public class DoctorFaultTests : DoctorTestBase
         await B.RunPgCtlAsync("promote");
         await WaitForProblemsAsync(
             @"(warning|critical) dcs_latency c: .*a read takes [1-3]\S* s",
-            "warning disk_space b: .* is full .[0-9]+ [kM]B of 600 MB",
+            "warning disk_full b: .* is full .[0-9]+ [kM]B of 600 MB",
             @"warning paused \*: the cluster is paused",
             "critical primary_without_lock b: the member runs as primary without the leader lock"
         );

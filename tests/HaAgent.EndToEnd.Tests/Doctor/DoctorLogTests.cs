@@ -1,5 +1,6 @@
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing.Cluster;
+using Npgsql;
 
 namespace HaAgent.EndToEnd.Tests.Doctor;
 
@@ -19,16 +20,16 @@ public class DoctorLogTests : DoctorTestBase
         var leader = await StartAsync(Options);
         var replica = Cluster.Nodes.Single(node => node != leader);
         (await Cluster.Ctl.RunAsync(["edit-config", "--force", "-p", "shared_preload_libraries=typo"])).EnsureSuccess();
-        await WaitForProblemsAsync($"library_missing {replica.Name}");
+        await WaitForProblemsAsync($"config_file_error {replica.Name}");
 
         Assert.Equal(1, (await Cluster.Ctl.RunAsync(["restart", replica.Name, "--force"])).ExitCode);
 
         var report = await WaitForProblemsAsync(
-            $"library_missing {replica.Name}: typo",
+            $"config_file_error {replica.Name}: typo",
             "start_failed .*could not access"
         );
-        Assert.Equal("library_missing", (string?)report.FirstCause?["id"]);
-        await FollowAdviceAsync(report, "library_missing", "--force");
+        Assert.Equal("config_file_error", (string?)report.FirstCause?["id"]);
+        await FollowAdviceAsync(report, "config_file_error", "--force");
         await WaitForOnlyProblemsAsync();
     }
 
@@ -44,13 +45,29 @@ public class DoctorLogTests : DoctorTestBase
 
         replica.Start();
 
-        var report = await WaitForCauseAsync("wal_mismatch");
+        var report = await WaitForCauseAsync("wal_unusable");
         Assert.Equal("no", report.GetAnswer("failover"));
         Assert.Contains("incorrect prev-link", $"{report}", StringComparison.Ordinal);
-        Assert.EndsWith("--from-leader", report.GetCommand("wal_mismatch"), StringComparison.Ordinal);
-        await FollowAdviceAsync(report, "wal_mismatch", "--force");
+        Assert.EndsWith("--from-leader", report.GetCommand("wal_unusable"), StringComparison.Ordinal);
+        await FollowAdviceAsync(report, "wal_unusable", "--force");
         await WaitForOnlyProblemsAsync();
         Assert.Equal("0", await replica.QueryAsync("SELECT count(*) FROM later"));
+    }
+
+    [Fact]
+    public async Task QuotesTheErrorThatStatementsKeepGetting()
+    {
+        var leader = await StartAsync(Options with { Nodes = 1 });
+        await leader.QueryAsync("CREATE SEQUENCE s MAXVALUE 2; SELECT setval('s', 2)::text");
+        await WaitForOnlyProblemsAsync();
+
+        for (var attempt = 0; attempt < 5; attempt++)
+        {
+            await Assert.ThrowsAsync<PostgresException>(() => leader.QueryAsync("SELECT nextval('s')"));
+        }
+
+        var report = await WaitForProblemsAsync("warning queries_failing .*nextval: reached maximum value");
+        Assert.Empty(report.GetCommand("queries_failing"));
     }
 
     /// <summary>Gives a stopped replica other WAL on the same timeline, as an old backup can have.</summary>

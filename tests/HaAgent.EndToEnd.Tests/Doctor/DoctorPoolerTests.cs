@@ -36,16 +36,16 @@ public class DoctorPoolerTests : DoctorTestBase
         await pooler.RunAsync("RELOAD");
         await pooler.RunAsync("SET server_login_retry = 15");
         await pooler.RunAsync("PAUSE app");
-        var report = await ExpectAsync("critical pooler_paused .*app is paused", "warning pooler_login_retry .*= 15");
+        var report = await ExpectAsync("critical pooler_paused .*app is paused", "warning pooler_setting .*= 15");
         await FollowPoolerAdviceAsync(report, "pooler_paused");
-        await FollowPoolerAdviceAsync(report, "pooler_login_retry");
+        await FollowPoolerAdviceAsync(report, "pooler_setting");
 
         await pooler.RunAsync("PAUSE app");
         await pooler.RunAsync("PAUSE");
         await FollowPoolerAdviceAsync(await ExpectAsync(@"critical pooler_paused .*\d is paused"), "pooler_paused");
 
         await pooler.RunAsync("SUSPEND");
-        Assert.Equal("no", (await WaitForCauseAsync("pooler_suspended")).GetAnswer("writes"));
+        Assert.Equal("no", (await WaitForCauseAsync("pooler_paused")).GetAnswer("writes"));
         pooler.Process.Send(Signal.User2);
 
         await pooler.RunAsync("DISABLE app");
@@ -56,7 +56,7 @@ public class DoctorPoolerTests : DoctorTestBase
         // Like --validate-config, doctor also checks the entries that do not point to the leader now.
         await File.AppendAllTextAsync(pooler.DatabasesFile, "other = host=127.0.0.1 port=1 min_pool_size=2\n");
         await pooler.RunAsync("RELOAD");
-        await ExpectAsync("warning pooler_min_pool_size .*min_pool_size = 2 for the database other");
+        await ExpectAsync("warning pooler_setting .*min_pool_size = 2 for the database other");
 
         pooler.Process.Freeze();
         report = await ExpectAsync("critical pooler_down a: .*timed out", "warning pooler_down b: .*timed out");
@@ -69,21 +69,12 @@ public class DoctorPoolerTests : DoctorTestBase
         await PrepareAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
         var (node, directory) = (Cluster.Nodes[0], Path.Join(Cluster.RootDirectory, "p"));
         var password = node.Configuration.SuperuserPassword;
-        var settings = $"logfile = {directory}/errors.log\ndefault_pool_size = 1";
-        await using var pooler = await PgBouncerServer.StartAsync(directory, password, settings);
+        await using var pooler = await PgBouncerServer.StartAsync(directory, password, "default_pool_size = 1");
         PgBouncerServer.Configure(node, PgBouncerServer.BuildSection(pooler, [pooler]));
         await Cluster.StartAgentsAsync();
         await ExpectAsync();
 
         var target = $"{node.ConnectionString};Port={pooler.Port};Database=app";
-        for (var attempt = 0; attempt < 5; attempt++)
-        {
-            await using var refused = new NpgsqlConnection($"{target};Password=wrong");
-            await Assert.ThrowsAsync<PostgresException>(refused.OpenAsync);
-        }
-
-        await ExpectAsync("warning pooler_errors .*keeps refusing logins.*authentication failed");
-
         await using var client = new NpgsqlConnection(target);
         await client.OpenAsync();
         await using var command = new NpgsqlCommand("SET default_transaction_read_only = on", client);
@@ -102,6 +93,10 @@ public class DoctorPoolerTests : DoctorTestBase
 
         await pooler.RunAsync("RECONNECT");
         Assert.Equal("yes", (await WaitForOnlyProblemsAsync()).GetAnswer("writes"));
+
+        section["pgbouncer"]!["authentication"]!["password"] = "wrong";
+        Reload(node, node.Configuration);
+        await WaitForProblemsAsync("warning pooler_unmanaged .*rejects the agent's login");
     }
 
     [Fact]
@@ -160,8 +155,8 @@ public class DoctorPoolerTests : DoctorTestBase
 
         await using var query = new NpgsqlCommand("SELECT 1", waiter);
         var waiting = query.ExecuteNonQueryAsync();
-        var report = await ExpectAsync("pooler_clients_waiting .*all 1 server .*process .*idle in transaction.*BEGIN");
-        await FollowAdviceAsync(report, "pooler_clients_waiting");
+        var report = await ExpectAsync("pooler_full .*all 1 server .*process .*idle in transaction.*BEGIN");
+        await FollowAdviceAsync(report, "pooler_full");
         await waiting;
     }
 

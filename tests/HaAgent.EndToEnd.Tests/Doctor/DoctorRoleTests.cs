@@ -18,7 +18,7 @@ public class DoctorRoleTests : DoctorTestBase
         );
         await leader.QueryAsync("CREATE ROLE former LOGIN PASSWORD 'former' VALID UNTIL '2021-01-01'");
 
-        await BreakAndRepairAsync("VALID UNTIL '2020-01-01'", "password_expired");
+        await BreakAndRepairAsync("VALID UNTIL '2020-01-01'", "role_disabled");
         await BreakAndRepairAsync("NOLOGIN NOREPLICATION", "role_disabled");
 
         async Task BreakAndRepairAsync(string change, string id)

@@ -30,7 +30,7 @@ public class DoctorSessionTests : DoctorTestBase
         await CureBlockedReplayAsync(leader, Cluster.Nodes.Single(node => node != leader));
 
         await SetParameterAsync("shared_preload_libraries=pg_stat_statement");
-        await FollowAdviceAsync(await WaitForCauseAsync("library_missing"), "library_missing", "--force");
+        await FollowAdviceAsync(await WaitForCauseAsync("config_file_error"), "config_file_error", "--force");
         await WaitForOnlyProblemsAsync();
     }
 

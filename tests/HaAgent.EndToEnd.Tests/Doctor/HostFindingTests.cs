@@ -58,11 +58,11 @@ public class HostFindingTests : DoctorTestBase
             "dcs_open",
             "dcs_no_tls",
             "dcs_no_redundancy",
-            "api_no_tls",
-            "postgres_no_tls"
+            "tls_off .*REST API",
+            "tls_off .*PostgreSQL"
         );
         Assert.Equal("no", report.GetAnswer("security"));
-        Assert.DoesNotMatch("warning (hba_trust|api_open)", $"{report}");
+        Assert.DoesNotMatch("warning (trust_authentication|api_open)", $"{report}");
         await WaitForProblemsOfCheckAsync("timing_blocked", []);
         await CutOffAsync(network, leader, replica);
         await BreakLoginsAsync(leader, replica);
@@ -103,7 +103,7 @@ public class HostFindingTests : DoctorTestBase
         );
         await WaitForProblemsAsync("replication_login .*pg_hba.conf does not allow it .*after a failover");
         var report = await WaitForCauseAsync("replication_login");
-        Assert.Matches(@"hba_trust .*: trust in line 6 \(all\)", $"{report}");
+        Assert.Matches(@"trust_authentication .*: trust in line 6 \(all\)", $"{report}");
     }
 
     private async Task FillDiskAsync(TestNode node)
@@ -111,7 +111,7 @@ public class HostFindingTests : DoctorTestBase
         var file = Path.Combine(node.DataDirectory, "pg_wal", "filler");
         var size = new DriveInfo(node.RootDirectory).AvailableFreeSpace - (40 << 20);
         (await CommandRunner.RunAsync("fallocate", ["-l", $"{size}", file], ShortTimeout)).EnsureSuccess();
-        await AssertCauseAsync("disk_space", "is full .* are free; [0-9]+ MB in pg_wal, [0-9]+ MB in tables");
+        await AssertCauseAsync("disk_full", "is full .* are free; [0-9]+ MB in pg_wal, [0-9]+ MB in tables");
     }
 
     private async Task<DoctorResult> AssertCauseAsync(string id, string pattern)

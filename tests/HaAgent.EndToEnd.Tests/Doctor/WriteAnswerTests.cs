@@ -26,7 +26,7 @@ public class WriteAnswerTests : DoctorTestBase
         await leader.QueryAsync("ALTER ROLE app NOLOGIN");
         await answers.WaitForComparisonAsync(couldWrite: false, LongTimeout);
         var refused = await WaitForCauseAsync("role_disabled");
-        Assert.Equal("unknown", refused.GetAnswer("writes"));
+        Assert.Equal("at_risk", refused.GetAnswer("writes"));
         Assert.Null(refused.FirstCause?["command"]); // The log, which a stranger can forge, is the only evidence.
         await leader.QueryAsync("ALTER ROLE app LOGIN");
         await answers.WaitForComparisonAsync(couldWrite: true, LongTimeout);
@@ -34,7 +34,7 @@ public class WriteAnswerTests : DoctorTestBase
         // No rule classifies this error.
         await leader.QueryAsync($"ALTER TABLE {WriterClient.Table} ADD CONSTRAINT closed CHECK (false) NOT VALID");
         await answers.WaitForComparisonAsync(couldWrite: false, LongTimeout);
-        await WaitForProblemsAsync("critical writes_stopped .*violates check constraint");
+        await WaitForProblemsAsync("warning writes_stopped .*violates check constraint");
         await leader.QueryAsync($"ALTER TABLE {WriterClient.Table} DROP CONSTRAINT closed");
         await answers.WaitForComparisonAsync(couldWrite: true, LongTimeout);
 
@@ -54,8 +54,8 @@ public class WriteAnswerTests : DoctorTestBase
             TimeSpan.FromMilliseconds(200)
         );
 
-        var report = await WaitForProblemsAsync("warning logins_refused", "writes_stopped");
-        Assert.Equal((1, "unknown"), (report.ExitCode, report.GetAnswer("writes")));
+        var report = await WaitForProblemsAsync("warning logins_refused");
+        Assert.Equal((1, "at_risk"), (report.ExitCode, report.GetAnswer("writes")));
     }
 
     private async Task QueueMigrationBehindDumpAsync(TestNode leader, AnswerWitness answers)
@@ -83,7 +83,10 @@ public class WriteAnswerTests : DoctorTestBase
         );
 
         // ALTER SYSTEM would need a login, so the advice is to correct the file.
-        await PasteAsync("library_missing");
+        var report = await WaitForCauseAsync("config_file_error");
+        Assert.Contains("set in postgresql.auto.conf", report.Problems[0], StringComparison.Ordinal);
+        await File.WriteAllTextAsync(Path.Join(leader.DataDirectory, "postgresql.auto.conf"), "");
+        await leader.RunPgCtlAsync("reload");
         await answers.WaitForComparisonAsync(couldWrite: true, LongTimeout);
     }
 }

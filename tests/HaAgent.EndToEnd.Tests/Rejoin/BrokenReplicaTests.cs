@@ -90,7 +90,7 @@ public class BrokenReplicaTests : DoctorTestBase
         }
 
         replica.Start();
-        await WaitForProblemsAsync("start_failed", "wal_removed");
+        await WaitForProblemsAsync("start_failed", "wal_unusable");
         await WaitForListedProblemAsync(replica, "the upstream server has removed WAL");
         Assert.Equal("1", await GetMetricAsync(replica, "haagent_start_failed"));
         replica.AssertLogged(LogId.StartupStalled, "WAL segment");

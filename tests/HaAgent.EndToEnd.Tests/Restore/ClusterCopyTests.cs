@@ -120,7 +120,7 @@ public class ClusterCopyTests : ClusterTestBase
         Assert.Equal(files, ListFiles(Repository));
 
         const string Resume = "edit-config batman -s haagent.suspend_archiving=false";
-        Assert.Contains($"{Resume} --force", (await copy.Ctl.RunAsync(["doctor"])).Out, StringComparison.Ordinal);
+        Assert.Matches($"(?s)archive_suspended.*{Resume} --force", (await copy.Ctl.RunAsync(["doctor"])).Out);
         await copy.Ctl.ExpectAsync(Resume, exitCode: 1, "damages the source's backups");
         await copy.Ctl.ExpectAsync($"{Resume} --force");
         await Eventually.HoldsAsync("archiving is resumed", LongTimeout, async () =>

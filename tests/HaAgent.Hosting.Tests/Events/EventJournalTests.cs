@@ -1,5 +1,6 @@
 using System.Text;
 using HaAgent.Diagnostics.Events;
+using HaAgent.Features.Health.Checks;
 using HaAgent.Hosting.Events;
 using HaAgent.Model.Events;
 using HaAgent.Postgres.Server.Persistence;
@@ -78,6 +79,7 @@ public sealed class EventJournalTests : IDisposable
         journal.Add(CreateEvent("1"));
         await journal.FlushAsync();
         Assert.Contains("cannot be written", journal.Fault, StringComparison.Ordinal);
+        Assert.Equal("event_journal", Assert.Single(HostChecks.CheckJournal(journal.Fault)).Id);
 
         journal.SetMaxSize(0);
         Assert.Null(journal.Fault);

@@ -112,7 +112,7 @@ public class AssessmentTests
         var health = Assess(
             Warn(DiskSpace, "a"),
             Warn(DiskSpace, "b"),
-            Warn(DiskInodes, "a"),
+            Warn(DiskFull, "a"),
             Warn(ClockSkew, "a") with
             {
                 Cause = new string('x', 400),

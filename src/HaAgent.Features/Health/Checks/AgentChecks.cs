@@ -63,7 +63,7 @@ internal sealed class AgentChecks(
 
     private IEnumerable<Finding> CheckAgent(CheckContext context) =>
         [
-            .. HostChecks.CheckApi(context.Options.Rest, context.Commands),
+            .. HostChecks.CheckApi(context.Options.Rest),
             .. HostChecks.CheckFencing(context.Options.Local.Root, guard.Latest.IsOff, guard.Watchdog.DeviceError),
             .. HostChecks.CheckRewind(context),
             .. HostChecks.CheckJournal(events.Journal.Fault),

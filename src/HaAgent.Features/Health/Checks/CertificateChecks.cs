@@ -20,7 +20,7 @@ internal sealed class CertificateChecks(ServerClient postgres, TimeProvider cloc
 
     /// <summary>Checks the files of the local configuration. The validation reports those that are unusable.</summary>
     public static IEnumerable<Finding> CheckConfigured(JsonObject root, DateTimeOffset now) =>
-        Find(root).Select(Read).SelectMany(file => CheckExpiry(file, now, command: null));
+        Find(root).Select(Read).SelectMany(file => CheckExpiry(file, now));
 
     public async Task<IEnumerable<Finding>> RunAsync(CheckContext context)
     {
@@ -37,7 +37,7 @@ internal sealed class CertificateChecks(ServerClient postgres, TimeProvider cloc
 
     private IEnumerable<Finding> Check(CertificateInUse file, CheckContext context)
     {
-        foreach (var finding in CheckExpiry(file, clock.GetUtcNow(), context.Commands.Reload()))
+        foreach (var finding in CheckExpiry(file, clock.GetUtcNow()))
         {
             var stopsClients = file.Setting == ServerSetting && finding.Kind == FindingCatalog.CertificateExpired;
             yield return stopsClients && context.IsLeader ? finding with { Question = Question.Writes } : finding;
@@ -57,10 +57,10 @@ internal sealed class CertificateChecks(ServerClient postgres, TimeProvider cloc
         }
     }
 
-    private static IEnumerable<Finding> CheckExpiry(CertificateInUse file, DateTimeOffset now, string? command) =>
+    private static IEnumerable<Finding> CheckExpiry(CertificateInUse file, DateTimeOffset now) =>
         file.Expiry is { } expiry
             ? CertificateValidity
-                .Check($"in {file.Setting}", expiry, now, command)
+                .Check($"in {file.Setting}", expiry, now, command: null)
                 .Select(finding => finding.WithDetail(file.Path))
             : [];
 

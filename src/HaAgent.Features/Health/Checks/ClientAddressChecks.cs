@@ -125,7 +125,7 @@ internal sealed class ClientAddressChecks(TimeProvider clock)
         var (name, now) = ($"at the applications' address {address}", clock.GetUtcNow());
         var expiry = await ServerCertificateProbe.GetExpiryAsync(new($"postgres://{address}"), tls: null, clock);
         return CertificateValidity
-            .Check(name, expiry ?? DateTimeOffset.MaxValue, now, AdviceCommands.ShowPoolerStatus())
+            .Check(name, expiry ?? DateTimeOffset.MaxValue, now, command: null)
             .Select(finding => finding with { Question = expiry <= now ? Question.Writes : Question.Security });
     }
 

@@ -12,7 +12,7 @@ namespace HaAgent.Features.Health.Checks;
 /// <summary>The checks of a member's settings and of the agent's own state. None of them uses the network.</summary>
 internal static class HostChecks
 {
-    public static IEnumerable<Finding> CheckApi(RestApiOptions api, AdviceCommands commands)
+    public static IEnumerable<Finding> CheckApi(RestApiOptions api)
     {
         if (LoopbackHost.Matches(api.ListenHost))
         {
@@ -24,16 +24,16 @@ internal static class HostChecks
             yield return FindingCatalog.ApiOpen.Warning(
                 "any client of the REST API can switch over, restart or reconfigure the cluster",
                 "Set restapi.authentication, restapi.verify_client or restapi.allowlist, and reload the member.",
-                commands.Reload()
+                command: null
             );
         }
 
         if (api.Tls is null)
         {
-            yield return FindingCatalog.ApiNoTls.Warning(
+            yield return FindingCatalog.TlsOff.Warning(
                 "the REST API does not use TLS",
                 "Set restapi.certfile and restapi.keyfile, and reload the member.",
-                commands.Reload()
+                command: null
             );
         }
     }
@@ -44,7 +44,7 @@ internal static class HostChecks
         var watchdog = WatchdogOptions.Read(root);
         if (isGuardOff && (watchdog.Mode == WatchdogMode.Off || deviceError is not null))
         {
-            yield return FindingCatalog.GuardOff.Warning(
+            yield return FindingCatalog.FencingOff.Warning(
                 "haagent.guard is off and no watchdog is in use, so a primary stays writable if its agent hangs",
                 "Remove haagent.guard from the configuration, and restart the agent.",
                 command: null
@@ -53,7 +53,7 @@ internal static class HostChecks
 
         if (root["watchdog"] is not null && watchdog.Mode == WatchdogMode.Automatic && deviceError is not null)
         {
-            yield return FindingCatalog.WatchdogUnused.Warning(
+            yield return FindingCatalog.FencingOff.Warning(
                 "watchdog.mode is automatic, but the device is unusable",
                 deviceError,
                 "Load a watchdog driver and let the agent's user write to the device, or set watchdog.mode to off.",

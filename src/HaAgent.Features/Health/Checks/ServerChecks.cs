@@ -1,10 +1,7 @@
-using HaAgent.Configuration.Options;
 using HaAgent.Features.Health.Scheduling;
 using HaAgent.Features.Health.Server;
-using HaAgent.Features.Routing.PgBouncer;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Values;
-using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Postgres.Server.Monitoring;
 
 namespace HaAgent.Features.Health.Checks;
@@ -18,11 +15,9 @@ internal sealed class ServerChecks(ServerClient postgres)
     public NodeCheck[] All =>
         [
             new("PostgreSQL's log", Question.Writes, CheckSchedule.Continuous, context =>
-                _checker.AddRemediesAsync(ReadLog(context), Describe(context))
+                Task.FromResult(ReadLog(context))
             ),
-            new("the sessions", Question.Writes, CheckSchedule.Continuous, context =>
-                _checker.CheckSessionsAsync(Describe(context), () => CountLoggedErrors(context))
-            )
+            new("the sessions", Question.Writes, CheckSchedule.Continuous, CheckSessionsAsync)
             {
                 AppliesTo = _ => postgres.Readings.Latest.InRecovery == false,
             },
@@ -65,10 +60,10 @@ internal sealed class ServerChecks(ServerClient postgres)
         }
     }
 
-    private long CountLoggedErrors(CheckContext context)
+    private Task<IEnumerable<Finding>> CheckSessionsAsync(CheckContext context)
     {
-        ReadLog(context);
-        return _log.ErrorCount;
+        ReadLog(context); // Otherwise, writes that failed before a commit would be counted after it.
+        return _checker.CheckSessionsAsync(Describe(context));
     }
 
     private async Task<IEnumerable<Finding>> LogInAsync(CheckContext context) =>
@@ -76,7 +71,7 @@ internal sealed class ServerChecks(ServerClient postgres)
 
     private Task<IEnumerable<Finding>> CheckActivityAsync(CheckContext context)
     {
-        ReadLog(context); // The remedy for a failing archive depends on its latest error.
+        ReadLog(context); // The finding about a failing archive quotes its latest error.
         return _checker.CheckActivityAsync(Describe(context));
     }
 
@@ -85,14 +80,8 @@ internal sealed class ServerChecks(ServerClient postgres)
         {
             NoFailover = context.Status.Settings.Tags.NoFailover,
             IsInStandbyCluster = context.Status.Settings.Standby is not null,
-            HasProxies =
-                PostgresSchema.ProxyAddress.ReadOrDefault(context.Options.Local.Root) is not null
-                || ClientAddressSchema.Addresses.ReadOrDefault(context.Options.Local.Root) is not null
-                || context.Options.Features.Find<PgBouncerOptions>() is not null
-                || context.Options.Features.Find<HaProxyOptions>() is { Sockets.IsEmpty: false },
             Faults = context.Faults,
-            RecurringError = _log.RecurringError,
-            AreWritesFailing = _log.AreWritesFailing,
+            FailedWrites = _log.FailedWrites,
             Members = context.Status.LastCluster?.Members ?? [],
             IsSyncModeOn = context.Status.Settings.Sync.IsOn,
             MemberSlots = context.Status.LastCluster?.GetMemberSlotNames() ?? [],

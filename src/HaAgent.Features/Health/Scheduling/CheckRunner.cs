@@ -143,14 +143,6 @@ internal sealed class CheckRunner(
 
         var findings = node.Findings.Concat(_checks.SelectMany(check => check.GetFindings(context))).ToList();
         var canClientsWrite = GetReadings().ClientLogin is Observation { IsCurrent: true };
-        if (canClientsWrite)
-        {
-            // The applications can log in, so only an error of a statement still leaves a doubt.
-            findings.RemoveAll(finding =>
-                finding.Kind == FindingCatalog.WritesStopped && finding is { Severity: Severity.Unknown, Detail: null }
-            );
-        }
-
         var doLoginsFail = findings.Exists(finding => finding.Kind == FindingCatalog.ServerLogin && finding.IsFault);
         foreach (var found in findings)
         {

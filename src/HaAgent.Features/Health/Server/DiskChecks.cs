@@ -15,7 +15,6 @@ public sealed class DiskChecks
     private const long ThreeWalSegments = 48 << 20;
     private const int MinInodes = 10;
     private const int MaxCountedFiles = 100_000;
-    private const string SpaceAdvice = "Free or add space. Never delete files in pg_wal.";
 
     private static readonly EnumerationOptions WithoutLinks = new()
     {
@@ -83,32 +82,23 @@ public sealed class DiskChecks
         var isFull = total > 0 && free < ThreeWalSegments;
         if (isFull || free < Math.Min(total / 10, 100 * Gibibyte))
         {
-            yield return FindingCatalog.DiskSpace.Create(
+            yield return (isFull ? FindingCatalog.DiskFull : FindingCatalog.DiskSpace).Create(
                 isFull || free < Math.Min(total / 20, 20 * Gibibyte) ? Severity.Critical : Severity.Warning,
                 $"{subject} is {(isFull ? "full" : "nearly full")}",
                 $"{FormatBytes(free)} of {FormatBytes(total)} are free; {describeContents()}",
-                SpaceAdvice,
+                "Free or add space. Never delete files in pg_wal.",
                 command: null
             );
         }
 
         if (disk.AvailableInodes < disk.Inodes / 20)
         {
-            isFull |= disk.AvailableInodes < MinInodes;
-            yield return FindingCatalog.DiskInodes.Warning(
-                $"{subject} is running out of inodes",
+            var hasRunOut = disk.AvailableInodes < MinInodes;
+            yield return (hasRunOut ? FindingCatalog.DiskFull : FindingCatalog.DiskSpace).Create(
+                hasRunOut ? Severity.Critical : Severity.Warning,
+                $"{subject} {(hasRunOut ? "has run" : "is running")} out of inodes",
                 $"{disk.AvailableInodes} of {disk.Inodes} are free",
                 "Find the directory that has very many files with du --inodes.",
-                command: null
-            );
-        }
-
-        if (isFull)
-        {
-            yield return FindingCatalog.DiskFull.Critical(
-                "PostgreSQL lacks room for new files",
-                path,
-                SpaceAdvice,
                 command: null
             );
         }

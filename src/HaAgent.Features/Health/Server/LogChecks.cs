@@ -14,7 +14,7 @@ public sealed class LogChecks
     private const string Preload = "shared_preload_libraries";
 
     private readonly ServerClient _context;
-    private readonly LogClassifier _classifier = new(LogRule.Server);
+    private readonly LogClassifier _classifier = new();
 
     /// <summary>The postmaster's output, and then the logging collector's file if there is one.</summary>
     private List<LogTail> _files = [];
@@ -24,14 +24,8 @@ public sealed class LogChecks
     /// <inheritdoc cref="LogClassifier.ArchiveError"/>
     public string? ArchiveError => _classifier.ArchiveError;
 
-    /// <inheritdoc cref="LogClassifier.RecurringError"/>
-    public string? RecurringError => _classifier.RecurringError;
-
-    /// <inheritdoc cref="LogClassifier.AreWritesFailing"/>
-    public bool AreWritesFailing => _classifier.AreWritesFailing;
-
-    /// <inheritdoc cref="LogClassifier.ErrorCount"/>
-    public long ErrorCount => _classifier.ErrorCount;
+    /// <inheritdoc cref="LogClassifier.FailedWrites"/>
+    public FailedWrites? FailedWrites => _classifier.FailedWrites;
 
     /// <param name="shouldStream">Whether the server is meant to stream from an upstream server.</param>
     /// <param name="startError">The output of the last start if it has failed; otherwise null.</param>
@@ -75,7 +69,7 @@ public sealed class LogChecks
             ? finding with
             {
                 Advice = "Supply the WAL with standby_cluster.restore_command, or create the standby cluster again.",
-                Command = commands.EditConfig(),
+                Command = null,
             }
             : finding;
 

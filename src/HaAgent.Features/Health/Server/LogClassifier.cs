@@ -7,7 +7,7 @@ using HaAgent.Postgres.Connections.Sql;
 namespace HaAgent.Features.Health.Server;
 
 /// <summary>Turns the recent messages of the server into findings. Not thread-safe.</summary>
-internal sealed partial class LogClassifier(LogRule[] rules)
+internal sealed partial class LogClassifier
 {
     private const int MinRepetitions = 5;
     private const int MaxMessageLength = 400;
@@ -23,26 +23,14 @@ internal sealed partial class LogClassifier(LogRule[] rules)
 
     private readonly List<(LogRule Rule, Instant At, string Text)> _matches = [];
 
-    /// <summary>The output of a command, or an unclassified error, that directly precedes the next message.</summary>
+    /// <summary>The output of a command that directly precedes the next message.</summary>
     private string? _precedingText;
 
-    /// <summary>The last unclassified error, and how often in a row it has occurred.</summary>
-    private (string? Text, int Count, Instant At) _otherError;
+    /// <summary>The last error, while its statement is not yet known to be a write; otherwise null.</summary>
+    private string? _pendingError;
 
-    /// <summary>The length and the end of the current series of failed writes.</summary>
-    private (int Count, Instant At) _failedWrites;
-
-    /// <summary>Whether the last message was an error whose statement is not yet known to be a write.</summary>
-    private bool _isInError;
-
-    /// <summary>Whether statements that change data keep failing, as opposed to logins and queries.</summary>
-    public bool AreWritesFailing => _failedWrites.Count >= MinRepetitions;
-
-    /// <summary>An unclassified error that keeps recurring, or null. It is a fault only if commits stop too.</summary>
-    public string? RecurringError { get; private set; }
-
-    /// <summary>The number of recurring client errors so far. It grows while clients keep failing.</summary>
-    public long ErrorCount { get; private set; }
+    /// <summary>The statements that were to change data and have failed; null until the first one.</summary>
+    public FailedWrites? FailedWrites { get; private set; }
 
     /// <summary>The last failure of <c>archive_command</c>, with its output; null if none was seen.</summary>
     public string? ArchiveError { get; private set; }
@@ -54,7 +42,6 @@ internal sealed partial class LogClassifier(LogRule[] rules)
         _matches.RemoveAll(match =>
             !conditions.Contains(match.Rule.Condition) || now >= match.At + GetLifetime(match.Rule)
         );
-        _failedWrites = now < _failedWrites.At + MaxPause ? _failedWrites : default;
 
         // With %u in log_line_prefix, a client can forge log lines by putting newlines in its user name. Its login then
         // fails with FATAL, so the lines that are read together with such a message prove no failed write.
@@ -85,15 +72,12 @@ internal sealed partial class LogClassifier(LogRule[] rules)
                 AddMessage(message, conditions, now);
             }
         }
-
-        RecurringError =
-            _otherError.Count >= MinRepetitions && now < _otherError.At + MaxPause ? _otherError.Text : null;
     }
 
     public IEnumerable<Finding> GetFindings(AdviceCommands commands, Instant now)
     {
         var current =
-            from rule in rules
+            from rule in LogRule.All
             let matches = _matches.FindAll(match => match.Rule == rule)
             where matches.Count >= GetMinCount(rule)
             where
@@ -105,12 +89,11 @@ internal sealed partial class LogClassifier(LogRule[] rules)
         return from found in current.DistinctBy(found =>
                 found.Rule.Condition == LogCondition.NotStreaming ? null : found.Rule
             )
-            let advice = found.Rule.Advise(commands)
             let finding = found.Rule.Kind.Warning(
                 found.Rule.Cause,
                 $"log messages: {found.Count}, the latest about {(now - found.At).TotalSeconds:0} s ago",
-                advice.Advice,
-                advice.Command
+                found.Rule.Advice,
+                found.Rule.Kind == FindingCatalog.WalUnusable ? commands.Reinit(fromLeader: true) : null
             )
             select finding.WithDetail(found.Text);
     }
@@ -130,13 +113,13 @@ internal sealed partial class LogClassifier(LogRule[] rules)
     {
         if (message is not null && !IsSecondaryMessage(message))
         {
-            _isInError = StatementError().IsMatch(message);
+            _pendingError = StatementError().IsMatch(message) ? PrintableText.Excerpt(message, MaxMessageLength) : null;
         }
 
-        if (_isInError && WriteStatement().IsMatch(line))
+        if (_pendingError is not null && WriteStatement().IsMatch(line))
         {
-            _failedWrites = (_failedWrites.Count + 1, now);
-            _isInError = false;
+            FailedWrites = new((FailedWrites?.Count ?? 0) + 1, _pendingError, now);
+            _pendingError = null;
         }
     }
 
@@ -149,18 +132,11 @@ internal sealed partial class LogClassifier(LogRule[] rules)
         {
             ArchiveError = withOutput;
         }
-        else if (Array.Find(rules, rule => conditions.Contains(rule.Condition) && rule.Matches(message)) is { } rule)
+        else if (
+            Array.Find(LogRule.All, rule => conditions.Contains(rule.Condition) && rule.Matches(message)) is { } rule
+        )
         {
-            var followsItsCause =
-                rule.Kind == FindingCatalog.ReplicationFailed || rule.Kind == FindingCatalog.WorkerFailing;
-            ErrorCount += rule.Condition == LogCondition.Repeated ? 1 : 0;
-            _matches.Add((rule, now, followsItsCause ? withOutput : text));
-        }
-        else if (text.StartsWith("ERROR:", StringComparison.Ordinal))
-        {
-            ErrorCount += text == _otherError.Text ? 1 : 0;
-            _precedingText = text;
-            _otherError = (text, text == _otherError.Text ? _otherError.Count + 1 : 1, now);
+            _matches.Add((rule, now, rule.Condition == LogCondition.NotStreaming ? withOutput : text));
         }
     }
 
@@ -176,7 +152,6 @@ internal sealed partial class LogClassifier(LogRule[] rules)
     private static int GetMinCount(LogRule rule) =>
         rule.Condition switch
         {
-            _ when rule.IsRateLimited => 1,
             LogCondition.Repeated => MinRepetitions,
             LogCondition.NotStreaming => 3, // A healthy standby logs some of these once when it reaches the end of WAL.
             _ => 1,
@@ -215,9 +190,14 @@ internal sealed partial class LogClassifier(LogRule[] rules)
     [GeneratedRegex(
         """
             \A(LOG|ERROR|FATAL|PANIC):\s\s
-            (?!statement:|duration:|execute\s|AUDIT:|the\sdatabase\ssystem\sis|terminating\s(?!.*conflict))
+            (?!statement:|duration:|execute\s|AUDIT:|the\sdatabase\ssystem\sis|terminating\s)
             """,
         RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture
     )]
     private static partial Regex Relevant();
 }
+
+/// <summary>The failed writes that the log shows.</summary>
+/// <param name="Count">How many have failed since the agent started.</param>
+/// <param name="LastError">The message of the latest one, which was read at <paramref name="At"/>.</param>
+public sealed record FailedWrites(long Count, string LastError, Instant At);

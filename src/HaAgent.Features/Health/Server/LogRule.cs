@@ -22,16 +22,16 @@ internal enum LogCondition
 internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string Cause, params string[] Phrases)
 {
     /// <summary>The first match wins, so specific rules come before general ones.</summary>
-    public static readonly LogRule[] Server =
+    public static readonly LogRule[] All =
     [
-        Stalled(WalRemoved, "the upstream server has removed WAL that this replica needs", "has already been removed"),
-        Stalled(WalMismatch, "the data belongs to another cluster", "system identifier differs"),
-        Stalled(ReplicationFailed, "the upstream server refuses to stream", "could not start WAL streaming"),
-        Stalled(ReplicationFailed, "the WAL receiver cannot connect", "could not connect to the primary server"),
-        Stalled(ReplicationFailed, "restore_command fails", "FATAL:  could not restore file"),
-        Stalled(WalMismatch, "the replica's history differs from the leader's", "forked off current", "not a child of"),
+        Stalled(WalUnusable, "the upstream server has removed WAL that this replica needs", "has already been removed"),
+        Stalled(WalUnusable, "the data belongs to another cluster", "system identifier differs"),
+        Stalled(ServerError, "the upstream server refuses to stream", "could not start WAL streaming"),
+        Stalled(ServerError, "the WAL receiver cannot connect", "could not connect to the primary server"),
+        Stalled(ServerError, "restore_command fails", "FATAL:  could not restore file"),
+        Stalled(WalUnusable, "the replica's history differs from the leader's", "forked off current", "not a child of"),
         Stalled(
-            WalMismatch,
+            WalUnusable,
             "the WAL does not continue the replica's data",
             "incorrect prev-link",
             "incorrect resource manager data checksum",
@@ -41,8 +41,8 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
             "contrecord is requested"
         ),
         Once(
-            DataCorrupt,
-            "PostgreSQL has found a corrupt or missing data file",
+            QueriesFailing,
+            "a statement has met a corrupt or missing data file",
             "ERROR:  invalid page in block",
             "ERROR:  could not read block",
             "ERROR:  could not open file \"base/",
@@ -75,7 +75,7 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
             "sslv3 alert",
             "certificate verify failed"
         ),
-        Repeated(WritesRefused, "clients keep trying to write in read-only sessions", "in a read-only transaction"),
+        Repeated(QueriesFailing, "clients keep trying to write in read-only sessions", "in a read-only transaction"),
         Repeated(
             QueriesFailing,
             "the server keeps running out of a resource",
@@ -101,8 +101,6 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
         Repeated(QueriesFailing, "a sequence is exhausted", "nextval: reached"),
         Repeated(QueriesFailing, "statements keep timing out", "due to statement timeout", "due to lock timeout"),
         Repeated(QueriesFailing, "statements keep being denied", "ERROR:  permission denied", ": Permission denied"),
-        Repeated(WorkerFailing, "a background worker keeps failing", ") exited with exit code 1"),
-        Repeated(RecoveryConflicts, "WAL replay keeps canceling queries", "due to conflict with recovery"),
         new(LogCondition.ServerDown, ServerError, "PostgreSQL has stopped with an error", "FATAL:  "),
         Repeated(
             LoginsRefused,
@@ -112,9 +110,6 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
             "FATAL:  could not load"
         ),
     ];
-
-    /// <summary>Whether the message is logged only every few seconds, so that one must suffice.</summary>
-    public bool IsRateLimited { get; init; }
 
     /// <remarks>Quoted text is ignored, because it can be a client's input.</remarks>
     public bool Matches(string message)
@@ -129,33 +124,14 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
         );
     }
 
-    /// <summary>Returns the advice and the command of the rule's kind.</summary>
-    public (string Advice, string? Command) Advise(AdviceCommands commands) =>
+    public string Advice =>
         Kind switch
         {
-            _ when Kind == WalRemoved || Kind == WalMismatch => (
+            _ when Kind == WalUnusable =>
                 "Discard this replica's data, and replace it with a base backup of the leader.",
-                commands.Reinit(fromLeader: true)
-            ),
-            _ when Kind == LoginsRefused => ("Compare the client's settings with the role and with pg_hba.conf.", null),
-            _ when Kind == WritesRefused => (
-                "Check that the applications connect to the leader. If they do, run RECONNECT in PgBouncer.",
-                null
-            ),
-            _ when Kind == RecoveryConflicts => (
-                "Turn on hot_standby_feedback, which lets queries on replicas delay vacuum, or raise max_standby_streaming_delay.",
-                commands.SetParameter("hot_standby_feedback", "on")
-            ),
-            _ when Kind == DataCorrupt => (
-                "Check the disk. Rebuild a damaged index with REINDEX. For a table, compare it with another member's.",
-                null
-            ),
-            _ when Kind == ServerCrashed => ("Check the host's memory and disks.", null),
-            _ when Kind == PoolerErrors => (
-                "Remove the cause that PgBouncer's log names.",
-                AdviceCommands.ShowPoolerStatus()
-            ),
-            _ => ("Remove the cause that PostgreSQL's log names.", null),
+            _ when Kind == LoginsRefused => "Compare the client's settings with the role and with pg_hba.conf.",
+            _ when Kind == ServerCrashed => "Check the host's memory and disks.",
+            _ => "Remove the cause that PostgreSQL's log names.",
         };
 
     private static LogRule Stalled(FindingKind kind, string cause, params string[] phrases) =>
@@ -164,6 +140,6 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
     private static LogRule Once(FindingKind kind, string cause, params string[] phrases) =>
         new(LogCondition.Once, kind, cause, phrases);
 
-    internal static LogRule Repeated(FindingKind kind, string cause, params string[] phrases) =>
+    private static LogRule Repeated(FindingKind kind, string cause, params string[] phrases) =>
         new(LogCondition.Repeated, kind, cause, phrases);
 }

@@ -6,70 +6,74 @@ namespace HaAgent.Features.Health.Server;
 /// <summary>Finds the attributes of roles that make logins fail.</summary>
 internal static class RoleChecks
 {
-    public static readonly SqlCheck ExpiredPasswords = new(
-        FindingCatalog.PasswordExpired,
-        """
-        SELECT rolname::text, rolvaliduntil::text FROM pg_authid
-         WHERE rolcanlogin AND rolpassword IS NOT NULL AND rolvaliduntil < now()
-         ORDER BY rolreplication DESC, pg_authid.rolvaliduntil DESC
-        """,
-        (row, member) =>
-            FindingCatalog.PasswordExpired.Warning(
-                $"the password of the role {row[0]} has expired",
-                $"VALID UNTIL {row[1]}",
-                "The command makes the same password valid without a time limit. If the role is no longer used, make it NOLOGIN instead.",
-                member.Commands.Query(Alter($"{row[0]}", "VALID UNTIL 'infinity'"))
-            ) with
-            {
-                Question = GetQuestion($"{row[0]}", member),
-            }
-    );
-
-    public static readonly SqlCheck MissingAttributes = new(
+    public static readonly SqlCheck Logins = new(
         FindingCatalog.RoleDisabled,
-        "SELECT rolname::text, rolcanlogin, rolreplication OR rolsuper FROM pg_authid",
-        (row, member) => CheckAttributes($"{row[0]}", canLogIn: row[1] is true, canReplicate: row[2] is true, member)
+        """
+        SELECT rolname::text, rolcanlogin, rolreplication OR rolsuper,
+               CASE WHEN rolpassword IS NOT NULL AND rolvaliduntil < now() THEN rolvaliduntil::text END,
+               oid IN (SELECT usesysid FROM pg_stat_get_activity(NULL) WHERE backend_type = 'client backend')
+          FROM pg_authid
+        """,
+        JudgeRole
     );
 
-    private static Finding? CheckAttributes(string role, bool canLogIn, bool canReplicate, CheckedMember member)
+    private static Finding? JudgeRole(object?[] row, CheckedMember member)
     {
-        List<string> missing = [];
-        if (!canLogIn && (IsOfAgents(role, member) || IsRefused(role, member)))
-        {
-            missing.Add("LOGIN");
-        }
+        var role = $"{row[0]}";
+        var canLogIn = row[1] is true;
+        var canReplicate = row[2] is true;
+        var hasSessions = row[4] is true;
+        var isOfAgents = IsOfAgents(role, member);
 
-        if (!canReplicate && role == member.Configuration.ReplicationUser.Username)
-        {
-            missing.Add("REPLICATION");
-        }
-
-        if (missing.Count == 0)
+        // Groups and retired roles cannot log in either.
+        if (!isOfAgents && !hasSessions && !IsRefused(role, member))
         {
             return null;
         }
 
-        // A stranger can forge a line of the log, so the log alone never leads to a command that unlocks a role.
+        List<(string Cause, string Change)> faults = [];
+        if (!canLogIn)
+        {
+            faults.Add(("lacks the attribute LOGIN", "LOGIN"));
+        }
+
+        if (!canReplicate && role == member.Configuration.ReplicationUser.Username)
+        {
+            faults.Add(("lacks the attribute REPLICATION", "REPLICATION"));
+        }
+
+        if (row[3] is string expiry)
+        {
+            faults.Add(($"has a password that expired at {expiry}", "VALID UNTIL 'infinity'"));
+        }
+
+        if (faults.Count == 0)
+        {
+            return null;
+        }
+
+        // The role of an application may have been locked on purpose, and a stranger can forge a line of the log.
         var finding = FindingCatalog.RoleDisabled.Warning(
-            $"the role {role} lacks the attribute {string.Join(" and ", missing)}",
-            "Grant it with ALTER ROLE, unless the role was locked on purpose.",
-            IsOfAgents(role, member) ? member.Commands.Query(Alter(role, string.Join(' ', missing))) : null
+            $"the role {role} {string.Join(" and ", faults.Select(fault => fault.Cause))}",
+            "Change that with ALTER ROLE, unless the role was locked on purpose.",
+            isOfAgents ? member.Commands.Query(Alter(role, faults.Select(fault => fault.Change))) : null
         );
-        return finding with { Question = GetQuestion(role, member) };
+        return finding with { Question = isOfAgents ? Question.Failover : Question.Writes };
     }
 
     private static bool IsRefused(string role, CheckedMember member) =>
-        member.Faults.Any(fault => fault.Detail == $"FATAL:  role \"{role}\" is not permitted to log in");
+        member.Faults.Any(fault =>
+            (fault.Kind == FindingCatalog.LoginsRefused || fault.Kind == FindingCatalog.ClientLogin)
+            && fault.Detail?.Contains($"\"{role}\"", StringComparison.Ordinal) == true
+        );
 
     private static bool IsOfAgents(string role, CheckedMember member) =>
         role == member.Configuration.ReplicationUser.Username
         || role == member.Configuration.RewindUser.Username
         || role == member.Configuration.Superuser.Username;
 
-    private static Question GetQuestion(string role, CheckedMember member) =>
-        IsOfAgents(role, member) ? Question.Failover : Question.Writes;
-
     /// <remarks>The commit must not wait for a standby that can connect only after it.</remarks>
-    private static string Alter(string role, string change) =>
-        $"SET synchronous_commit = local; ALTER ROLE {PostgresQueries.QuoteIdentifier(role)} {change}";
+    private static string Alter(string role, IEnumerable<string> changes) =>
+        $"SET synchronous_commit = local; ALTER ROLE {PostgresQueries.QuoteIdentifier(role)} "
+        + string.Join(' ', changes);
 }

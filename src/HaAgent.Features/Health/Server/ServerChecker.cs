@@ -35,11 +35,7 @@ public sealed class ServerChecker
         SettingChecks.ReadOnlyDefaults,
         SettingChecks.LocalSubscriptions,
         SessionChecks.ConnectionLimits,
-        RoleChecks.ExpiredPasswords,
-        RoleChecks.MissingAttributes,
-        SessionChecks.IdleTransaction,
-        SessionChecks.PreparedTransactions,
-        SessionChecks.XminHorizon,
+        RoleChecks.Logins,
         StorageChecks.ReplicationLimits,
         StorageChecks.Wraparound,
     ];
@@ -53,12 +49,10 @@ public sealed class ServerChecker
         SettingChecks.Libraries,
         SettingChecks.FileErrors,
         ServerAccessChecks.Protection,
-        ServerAccessChecks.BypassedRules,
     ];
 
     private readonly ServerClient _context;
     private readonly CommitProgress _commits = new();
-    private readonly ArchiveRemedy _archiveRemedy = new();
     private readonly UnarchivedCommits _unarchived;
 
     internal ServerChecker(ServerClient context)
@@ -68,12 +62,9 @@ public sealed class ServerChecker
     }
 
     /// <summary>Measures whether a primary's clients make progress. If they do, this takes one query.</summary>
-    /// <param name="countErrors">Reads the log, and returns <see cref="LogChecks.ErrorCount"/>.</param>
-    public async Task<IEnumerable<Finding>> CheckSessionsAsync(CheckedMember member, Func<long> countErrors)
+    public async Task<IEnumerable<Finding>> CheckSessionsAsync(CheckedMember member)
     {
-        // The count only confirms an error that is already known, so a healthy server needs no extra read of its log.
-        var hasErrors = member.Faults.Any() || member.RecurringError is not null;
-        var findings = await ObserveSessionsAsync(member, hasErrors ? countErrors() : 0);
+        var findings = await ObserveSessionsAsync(member);
         if (!_commits.IsUndecided)
         {
             return findings;
@@ -81,7 +72,7 @@ public sealed class ServerChecker
 
         // A timer can fire a few milliseconds early.
         await Task.Delay(CommitProgress.MinStandstill + TimeSpan.FromMilliseconds(50), _context.Clock);
-        return await ObserveSessionsAsync(member, countErrors());
+        return await ObserveSessionsAsync(member);
     }
 
     /// <summary>Checks what changes slowly, such as the limits, the slots and the archive.</summary>
@@ -90,24 +81,7 @@ public sealed class ServerChecker
         var inRecovery = _context.Readings.Latest.InRecovery;
         var age = member.IsLeader && inRecovery is not null ? _unarchived.GetAge(_context.Clock.GetUtcNow()) : null;
         var checks = inRecovery == false ? OnPrimary : OnStandby;
-        return RunAsync([_archiveRemedy.AddTo(StorageChecks.Archiver), .. checks], member with { UnarchivedFor = age });
-    }
-
-    /// <summary>Adds a remedy to each finding from the log whose error is caused by a parameter.</summary>
-    public async Task<IEnumerable<Finding>> AddRemediesAsync(IEnumerable<Finding> findings, CheckedMember member) =>
-        await Task.WhenAll(findings.Select(finding => AddRemedyAsync(finding, member)));
-
-    private async Task<Finding> AddRemedyAsync(Finding finding, CheckedMember member)
-    {
-        try
-        {
-            var traced = SettingChecks.TraceError(finding) is { } check ? await RunAsync([check], member) : [];
-            return traced.FirstOrDefault(found => found.IsFault) ?? finding;
-        }
-        catch (Exception e) when (e is NpgsqlException or TimeoutException)
-        {
-            return finding; // The log proves the fault even if the server cannot be queried.
-        }
+        return RunAsync([StorageChecks.Archiver, .. checks], member with { UnarchivedFor = age });
     }
 
     /// <summary>Runs the checks for which the server reads its configuration and statistics files.</summary>
@@ -120,7 +94,7 @@ public sealed class ServerChecker
             }
         );
 
-    private Task<IEnumerable<Finding>> ObserveSessionsAsync(CheckedMember member, long errorCount) =>
+    private Task<IEnumerable<Finding>> ObserveSessionsAsync(CheckedMember member) =>
         _context.Sessions.InspectAsync(async session =>
         {
             var summary = (await session.QueryAsync(SessionChecks.Summary))[0];
@@ -128,14 +102,7 @@ public sealed class ServerChecker
             var areWritesBlocked =
                 findings.Exists(finding => finding.Kind == FindingCatalog.LockQueue)
                 && await session.QueryAsync(SessionChecks.AreWritesBlocked) is [[true]];
-            var standstill = _commits.Observe(
-                (long?)summary[0],
-                (areWritesBlocked, member.AreWritesFailing),
-                member.Faults.Where(fault => fault.Kind != FindingCatalog.LockQueue).Concat(findings),
-                member.RecurringError,
-                errorCount,
-                _context.Now
-            );
+            var standstill = _commits.Observe((long?)summary[0], areWritesBlocked, member.FailedWrites, _context.Now);
             return findings.Append(standstill).OfType<Finding>().Select(finding => finding.ForRole(member.IsLeader));
         });
 

@@ -4,12 +4,9 @@ using HaAgent.Postgres.Connections.Sql;
 
 namespace HaAgent.Features.Health.Server;
 
-/// <summary>Finds the limits and the sessions that keep applications, WAL replay or vacuum from working.</summary>
+/// <summary>Finds the limits and the sessions that keep applications or WAL replay from working.</summary>
 internal static class SessionChecks
 {
-    private const string RollbackAdvice =
-        "Ask the transaction manager for the outcome, and use COMMIT PREPARED if it has committed. Otherwise roll the transaction back, which discards its changes.";
-
     /// <summary>The evidence, the cure and the detail for the session <c>a</c>.</summary>
     private const string SessionColumns = $"""
         format('%s, transaction age %s', a.state, COALESCE(date_trunc('second', now() - a.xact_start), '0')),
@@ -43,21 +40,21 @@ internal static class SessionChecks
 
     public const string AreWritesBlocked = $"SELECT EXISTS (SELECT FROM {AwaitedByWrites})";
 
+    /// <remarks>If the reserved connections are in use too, no statement can be run, so none is advised.</remarks>
     public static readonly SqlCheck Connections = SqlCheck.FromRows(
         FindingCatalog.ConnectionsExhausted,
-        "The command ends the sessions of that user in that state, and rolls back their transactions. Then reduce the applications' pools, or raise max_connections.",
+        "End the sessions of that user in that state, which rolls back their transactions. Then reduce the applications' pools, or raise max_connections.",
         $"""
         SELECT used >= usable,
                format('%s connections that max_connections allows are in use',
                       CASE WHEN used >= usable THEN 'all' ELSE 'almost all' END),
                format('%s of %s; user %s has %s that are %s', used, usable, usename, sessions, state),
-               format($${AdviceCommands.SafeSearchPath} $$
-                   || $$SELECT count(pg_terminate_backend(pid)) FROM {ClientSessions} $$
-                      || $$AND usename = %L AND state = %L AND state_change < now() - interval '1 s'$$, usename, state),
-               client,
-               (SELECT string_agg(pid::text, ' ') FROM {ClientSessions}
-                   AND used >= current_setting('max_connections')::int
-                   AND (usename, state) = (largest.usename, largest.state))
+               CASE WHEN used < current_setting('max_connections')::int THEN
+                   format($${AdviceCommands.SafeSearchPath} $$
+                       || $$SELECT count(pg_terminate_backend(pid)) FROM {ClientSessions} $$
+                       || $$AND usename = %L AND state = %L AND state_change < now() - interval '1 s'$$, usename, state)
+               END,
+               client
           FROM (SELECT usename, state, count(*) AS sessions, sum(count(*)) OVER () AS used,
                        mode() WITHIN GROUP (ORDER BY format('application "%s" on %s', application_name,
                                                             COALESCE(host(client_addr), 'this host'))) AS client
@@ -66,16 +63,11 @@ internal static class SessionChecks
                (SELECT current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
                        - COALESCE(current_setting('reserved_connections', true)::int, 0) AS usable) limits
          WHERE used >= usable * 0.95
-        """,
-        (finding, row, member) =>
-            // If the reserved connections are in use too, no statement can be run.
-            row[5] is string pids
-                ? (finding with { Command = AdviceCommands.Signal("TERM", pids) }).HideCommand(member.Commands)
-                : finding
+        """
     );
 
     public static readonly SqlCheck ConnectionLimits = SqlCheck.FromRows(
-        FindingCatalog.ConnectionLimit,
+        FindingCatalog.ConnectionsExhausted,
         "Lift the limit unless it is intended, or end the sessions that are not needed.",
         """
         SELECT false, format('the %s %s has reached its CONNECTION LIMIT', lower(kind), name),
@@ -102,7 +94,7 @@ internal static class SessionChecks
     /// </remarks>
     public static readonly SqlCheck LockQueue = SqlCheck.FromRows(
         FindingCatalog.LockQueue,
-        "Let the blocking sessions finish, or end them, which rolls back their transactions.",
+        "Let the blocking sessions finish, or end them, which rolls back their transactions. For a prepared transaction, ask the transaction manager for the outcome.",
         $"""
         WITH RECURSIVE waiting AS (
                  SELECT pid, wait_event, query_start FROM pg_stat_get_activity(NULL)
@@ -111,15 +103,16 @@ internal static class SessionChecks
              queue (pid) AS (
                  (SELECT pid FROM waiting ORDER BY wait_event = 'advisory', query_start LIMIT 1)
                  UNION SELECT unnest(pg_blocking_pids(pid)) FROM queue),
-             head (since, name, evidence, cure, detail, database) AS (
-                 SELECT COALESCE(xact_start, state_change), {PostgresQueries.SessionName}, {SessionColumns}, NULL
+             head (since, name, evidence, cure, detail) AS (
+                 SELECT COALESCE(xact_start, state_change), {PostgresQueries.SessionName}, {SessionColumns}
                    FROM queue JOIN pg_stat_activity a USING (pid)
                   WHERE wait_event_type IS DISTINCT FROM 'Lock'
                     AND (state_change < now() - interval '5 s' OR xact_start < now() - interval '1 min')
                     AND (xact_start IS NOT NULL OR (SELECT count(*) >= 5 FROM waiting))
                  UNION ALL
-                 SELECT '-infinity', 'a prepared transaction', 'only COMMIT PREPARED or ROLLBACK PREPARED ends it',
-                        NULL, quote_literal(gid), x.database::text
+                 SELECT '-infinity', 'a prepared transaction',
+                        format('only COMMIT PREPARED or ROLLBACK PREPARED in the database %s ends it', x.database),
+                        NULL, quote_literal(gid)
                    FROM pg_prepared_xacts x JOIN pg_locks own ON own.transactionid = x.transaction AND own.granted
                    JOIN pg_locks held ON held.virtualtransaction = own.virtualtransaction AND held.pid IS NULL
                    JOIN pg_locks wanted ON NOT wanted.granted AND wanted.pid IN (TABLE queue)
@@ -132,10 +125,9 @@ internal static class SessionChecks
                format('%s holds a lock that blocks other sessions', name),
                (SELECT format('%s; %s waiting, lock type %s', evidence, count(*), string_agg(DISTINCT wait_event, ', '))
                   FROM waiting),
-               string_agg(cure, '; ') OVER (), detail, database, min(detail) OVER same = max(detail) OVER same
-          FROM head WHERE since < now() - interval '10 s' WINDOW same AS (PARTITION BY name) ORDER BY since LIMIT 1
-        """,
-        AdviseRollback
+               string_agg(cure, '; ') OVER (), detail
+          FROM head WHERE since < now() - interval '10 s' ORDER BY since LIMIT 1
+        """
     );
 
     /// <remarks>The start of the wait is unknown, and a single long statement may just have begun to commit.</remarks>
@@ -180,77 +172,6 @@ internal static class SessionChecks
            AND current_setting('primary_conninfo') <> ''
         """
     );
-
-    /// <remarks>The first connection of a parallel pg_dump is idle for as long as the dump takes.</remarks>
-    public static readonly SqlCheck IdleTransaction = SqlCheck.FromRows(
-        FindingCatalog.IdleTransaction,
-        "End the session, which rolls back its transaction. Then set idle_in_transaction_session_timeout.",
-        $"""
-        SELECT false, format('%s has left a transaction open, which holds back vacuum', {PostgresQueries.SessionName}),
-               {SessionColumns}
-          FROM pg_stat_activity a, GREATEST(age(backend_xid), age(backend_xmin)) AS xids
-         WHERE state = 'idle in transaction' AND backend_type = 'client backend' AND application_name <> 'pg_dump'
-           AND now() - state_change > CASE WHEN xids > 1000 THEN interval '1 min' WHEN xids >= 0 THEN '5 min' END
-         ORDER BY xact_start LIMIT 1
-        """
-    );
-
-    public static readonly SqlCheck PreparedTransactions = SqlCheck.FromRows(
-        FindingCatalog.PreparedTransaction,
-        RollbackAdvice,
-        """
-        SELECT false, format('a prepared transaction in the database %s keeps its locks and delays vacuum', database),
-               format('user %s, age %s', owner, date_trunc('second', now() - prepared)),
-               NULL, quote_literal(gid), database::text, true
-          FROM pg_prepared_xacts WHERE prepared < now() - interval '1 min' ORDER BY prepared LIMIT 1
-        """,
-        AdviseRollback
-    );
-
-    public static readonly SqlCheck XminHorizon = SqlCheck.FromRows(
-        FindingCatalog.XminHorizon,
-        "End the session, which rolls back its transaction. With hot_standby_feedback, it may run on a standby.",
-        $"""
-        SELECT false, format('%s keeps vacuum from removing dead rows', holder),
-               format('its xmin is %s transactions old', xids), cure, NULL, slot, active
-          FROM (SELECT {PostgresQueries.SessionName}, GREATEST(age(backend_xid), age(backend_xmin)),
-                       CASE backend_type WHEN 'client backend' THEN format('SELECT pg_terminate_backend(%s)', pid) END,
-                       xact_start, NULL, NULL
-                  FROM pg_stat_activity a WHERE pid <> pg_backend_pid() AND query !~* '^(auto)?vacuum'
-                UNION ALL
-                SELECT 'the slot ' || slot_name, GREATEST(age(xmin), age(catalog_xmin)),
-                       NULL, NULL, slot_name::text, active
-                  FROM pg_replication_slots) holders (holder, xids, cure, since, slot, active)
-         WHERE xids > current_setting('autovacuum_freeze_max_age')::int / 4 ORDER BY xids DESC, since LIMIT 1
-        """,
-        AdviseOnSlot
-    );
-
-    private static Finding AdviseOnSlot(Finding finding, object?[] row, CheckedMember member)
-    {
-        if (row[5] is not string slot)
-        {
-            return finding;
-        }
-
-        var (advice, command) = StorageChecks.AdviseOnSlot(slot, isActive: row[6] is true, member);
-        return finding.WithRemedy(advice, command);
-    }
-
-    /// <remarks>The detail is the quoted identifier of the prepared transaction, which a client has chosen.</remarks>
-    private static Finding AdviseRollback(Finding finding, object?[] row, CheckedMember member)
-    {
-        if (row[5] is not string database)
-        {
-            return finding;
-        }
-
-        var isOnlySuspect = row[6] is true;
-        var command = member.Commands.QueryIn(database, $"ROLLBACK PREPARED {finding.Detail}");
-        return isOnlySuspect
-            ? finding.WithRemedy(RollbackAdvice, command).HideCommand(member.Commands)
-            : finding.WithRemedy(RollbackAdvice, command: null);
-    }
 
     /// <summary>Advises giving up synchronous commits only if no member could confirm them.</summary>
     private static Finding AdviseOnStandbyNames(Finding finding, object?[] row, CheckedMember member)

@@ -8,7 +8,7 @@ namespace HaAgent.Features.Health.Server;
 internal static class SettingChecks
 {
     private const string ReadOnly = "default_transaction_read_only";
-    public const string AutoConf = "/postgresql.auto.conf";
+    private const string AutoConf = "/postgresql.auto.conf";
     private const string TruePattern = "'^(on|t|y|1)'";
 
     /// <summary>The assignment <c>f</c> of each parameter that the next start would use.</summary>
@@ -27,14 +27,6 @@ internal static class SettingChecks
 
     private const string ResetAdvice =
         "Reset the setting, unless it is intended. The command also ends the sessions to which it applies, and rolls back their transactions.";
-
-    /// <summary>The phrases of the errors that a parameter causes.</summary>
-    private static readonly (string Phrase, string Parameter)[] Limits =
-    [
-        ("due to statement timeout", "statement_timeout"),
-        ("due to lock timeout", "lock_timeout"),
-        ("temporary file size exceeds", "temp_file_limit"),
-    ];
 
     /// <remarks>Reading <c>pg_settings</c> is slow, so the first condition avoids it on a healthy server.</remarks>
     public static readonly SqlCheck ReadOnlyServer = new(
@@ -85,8 +77,7 @@ internal static class SettingChecks
         FindingCatalog.DurabilityOff,
         """
         SELECT name, current_setting(name), sourcefile FROM pg_settings
-         WHERE name IN ('fsync', 'full_page_writes', 'autovacuum', 'track_counts', 'recovery_min_apply_delay')
-           AND setting <> boot_val
+         WHERE name IN ('fsync', 'full_page_writes', 'recovery_min_apply_delay') AND setting <> boot_val
         """,
         (row, member) => JudgeValue($"{row[0]}", $"{row[1]}", $"{row[2]}", member)
     );
@@ -97,24 +88,24 @@ internal static class SettingChecks
     /// </remarks>
     public static readonly SqlCheck FileErrors = SqlCheck.FromRows(
         FindingCatalog.ConfigFileError,
-        "Correct the line before any restart. The command turns it into a comment, and loads the other lines.",
+        "Correct the line before any restart, and reload the server.",
         """
         SELECT false, format('%s has an error, so PostgreSQL would not start again',
                              COALESCE(substring(file FROM '[^/]*$'), 'postgresql.conf')),
-               'line ' || line, NULL, error, file, line::int8,
-               file = current_setting('config_file'), file = current_setting('hba_file'), is_rule
-          FROM (SELECT sourcefile, sourceline, concat_ws(': ', name, error), false FROM pg_file_settings f
+               'line ' || line, NULL, error,
+               file = current_setting('config_file'), file = current_setting('hba_file')
+          FROM (SELECT sourcefile, sourceline, concat_ws(': ', name, error) FROM pg_file_settings f
                  WHERE error !~ 'without restarting'
                    AND (SELECT pending_restart FROM pg_settings s WHERE lower(s.name) = lower(f.name)) IS NOT TRUE
                 UNION ALL
-                SELECT COALESCE(to_json(r)->>'file_name', current_setting('hba_file')), line_number, error, true
-                  FROM pg_hba_file_rules r WHERE type IS NULL) errors (file, line, error, is_rule)
+                SELECT COALESCE(to_json(r)->>'file_name', current_setting('hba_file')), line_number, error
+                  FROM pg_hba_file_rules r WHERE type IS NULL) errors (file, line, error)
         """,
         AdviseOnLine
     );
 
     public static readonly SqlCheck Libraries = new(
-        FindingCatalog.LibraryMissing,
+        FindingCatalog.ConfigFileError,
         $"""
         SELECT f.name, sourcefile, string_agg(library, ', ') FILTER (WHERE NOT is_installed),
                string_agg(library, ',' ORDER BY n) FILTER (WHERE is_installed)
@@ -196,30 +187,18 @@ internal static class SettingChecks
     private static Finding AdviseOnLine(Finding finding, object?[] row, CheckedMember member)
     {
         // The agent would undo an edit of a file that it generates.
-        var (isMainFile, isHbaFile) = (row[7] is true, row[8] is true);
-        if (isMainFile || (isHbaFile && member.Configuration.GetHbaLines(member.IsLeader) is not null))
+        var isGenerated =
+            row[5] is true || (row[6] is true && member.Configuration.GetHbaLines(member.IsLeader) is not null);
+        if (!isGenerated)
         {
-            var name = $"{finding.Detail}".Split(':')[0];
-            return finding.WithRemedy(
-                "Before any restart, correct or remove the agent's setting from which the line was written.",
-                member.Configuration.IsDynamicParameter(name)
-                    ? member.Commands.SetParameter(name, "null")
-                    : member.Commands.EditConfig()
-            );
+            return finding;
         }
 
-        // The line may have been meant to reject clients that a later line admits.
-        if (row[9] is true)
-        {
-            return finding.WithRemedy("Correct the line before any restart, and reload the server.", command: null);
-        }
-
-        return row[5] is string file && row[6] is long line
-            ? finding with
-            {
-                Command = member.Commands.CommentOut(file, $"{line}"),
-            }
-            : finding;
+        var name = $"{finding.Detail}".Split(':')[0];
+        return finding.WithRemedy(
+            "Before any restart, correct or remove the agent's setting from which the line was written.",
+            member.Configuration.IsDynamicParameter(name) ? member.Commands.SetParameter(name, "null") : null
+        );
     }
 
     private static bool IsOnlyForReplicas(CheckedMember member, string name) =>
@@ -227,56 +206,24 @@ internal static class SettingChecks
         && member.Parameters.GetValueOrDefault(name)
             != member.Configuration.GetParameters(isPrimary: true).GetValueOrDefault(name);
 
-    /// <summary>Returns a check that finds the limit behind a logged error; null for other errors.</summary>
-    /// <remarks>The log does not identify the session, so the check chooses the lowest limit.</remarks>
-    public static SqlCheck? TraceError(Finding finding)
-    {
-        var (_, name) = Array.Find(Limits, limit =>
-            $"{finding.Detail}".Contains(limit.Phrase, StringComparison.Ordinal)
-        );
-        if (name is null || finding.Kind != FindingCatalog.QueriesFailing)
-        {
-            return null;
-        }
-
-        var size =
-            name == "temp_file_limit"
-                ? "pg_size_bytes(regexp_replace(value, '[0-9]$', '\\&kB'))"
-                : "regexp_replace(value, '[0-9]$', '\\&ms')::interval";
-        var sql = $"""
-            SELECT * FROM (SELECT split_part(item, '=', 2), target, sessions FROM {Defaults}
-                            WHERE item ~ '^{name}=' AND NOT pg_is_in_recovery()
-                           UNION ALL
-                           SELECT setting, sourcefile, NULL FROM {FileSettings} WHERE name = '{name}') limits (value)
-             WHERE value ~ '^[1-9]' ORDER BY {size} LIMIT 1
-            """;
-        return new(finding.Kind, sql, (row, member) =>
-        {
-            const string Advice =
-                "This is the lowest configured limit, but the failing client may have set its own. The command removes it. Sessions keep the default of a role or a database until they reconnect.";
-            var reset = member.Commands.Query($"{LiftOwnTimeout(name)}ALTER {row[1]} RESET {name}");
-            var (origin, _, command) = row[2] is null ? Undo(member, name, $"{row[1]}") : ($"for {row[1]}", "", reset);
-            return finding.WithRemedy(Advice, command) with
-            {
-                Evidence = $"{name} is {row[0]}, set {origin}; {finding.Evidence}",
-            };
-        });
-    }
-
     /// <remarks>An open session keeps its defaults, and a pooler keeps its sessions open.</remarks>
     private static string ResetReadOnly(CheckedMember member, string target, string sessions) =>
         member.Commands.Query(
             $"BEGIN READ WRITE; ALTER {target} RESET {ReadOnly}; COMMIT; {AdviceCommands.SafeSearchPath} SELECT count(pg_terminate_backend(pid)) FROM {SessionChecks.ClientSessions}{sessions}"
         );
 
-    /// <summary>Keeps a timeout from canceling the statement that removes it.</summary>
-    private static string LiftOwnTimeout(string name) =>
-        name == "statement_timeout" ? "BEGIN; SET statement_timeout = 0; COMMIT; " : "";
-
-    private static Finding JudgeReadOnlyDefault(string target, string sessions, bool affectsAll, CheckedMember member)
+    private static Finding? JudgeReadOnlyDefault(string target, string sessions, bool affectsAll, CheckedMember member)
     {
         // A role for reports, or one of several databases, is often read-only on purpose.
-        return (affectsAll ? FindingCatalog.ReadOnly : FindingCatalog.ReadOnlyDefault).Create(
+        var areWritesRefused = member.Faults.Any(fault =>
+            fault.Kind != FindingCatalog.ReadOnly && fault.Cause.Contains("read-only session", StringComparison.Ordinal)
+        );
+        if (!affectsAll && !areWritesRefused)
+        {
+            return null;
+        }
+
+        return FindingCatalog.ReadOnly.Create(
             affectsAll ? Severity.Critical : Severity.Warning,
             $"{ReadOnly} is on for {target}",
             evidence: null,
@@ -287,14 +234,16 @@ internal static class SettingChecks
 
     private static Finding? JudgeValue(string name, string value, string file, CheckedMember member)
     {
-        var (kind, effect) = name switch
+        if (name != "recovery_min_apply_delay")
         {
-            "fsync" or "full_page_writes" => (FindingCatalog.DurabilityOff, "a power failure can corrupt the data"),
-            "autovacuum" or "track_counts" => (FindingCatalog.AutovacuumOff, "dead rows accumulate"),
-            _ when member.IsLeader || member.NoFailover => default,
-            _ => (FindingCatalog.DelayedCandidate, "this failover candidate stays behind"),
-        };
-        return kind is null ? null : Report(kind, $"{name} is {value}, so {effect}", member, name, file);
+            var cause = $"{name} is {value}, so a power failure can corrupt the data";
+            return Report(FindingCatalog.DurabilityOff, cause, member, name, file);
+        }
+
+        var delay = $"{name} is {value}, so this failover candidate stays behind";
+        return member.IsLeader || member.NoFailover
+            ? null
+            : Report(FindingCatalog.ReplayDelayed, delay, member, name, file);
     }
 
     /// <param name="others">The other libraries in the parameter; null if there are none.</param>
@@ -305,7 +254,7 @@ internal static class SettingChecks
         string file,
         string? others
     ) =>
-        Report(FindingCatalog.LibraryMissing, $"{missing} in {name} is not installed", member, name, file, others) with
+        Report(FindingCatalog.ConfigFileError, $"{missing} in {name} is not installed", member, name, file, others) with
         {
             Advice = "Install the library, or correct its name. Otherwise remove the name where it is set.",
         };
@@ -326,7 +275,7 @@ internal static class SettingChecks
     }
 
     /// <summary>Returns where a parameter was set, and how to remove it there or to give it another value.</summary>
-    public static (string Origin, string Advice, string Command) Undo(
+    public static (string Origin, string Advice, string? Command) Undo(
         CheckedMember member,
         string name,
         string file,
@@ -340,9 +289,7 @@ internal static class SettingChecks
             var change = value is null
                 ? $"RESET {name}"
                 : $"SET {name} = {string.Join(", ", value.Split(',').Select(PostgresQueries.QuoteIdentifier))}";
-            var command = member.Commands.Query(
-                $"{LiftOwnTimeout(name)}ALTER SYSTEM {change}; SELECT pg_reload_conf()"
-            );
+            var command = member.Commands.Query($"ALTER SYSTEM {change}; SELECT pg_reload_conf()");
             return ("by ALTER SYSTEM", Advice, command);
         }
 
@@ -360,13 +307,7 @@ internal static class SettingChecks
 
         var isFromAgent = isForRecovery || (!isAutoConf && member.Parameters.ContainsKey(name));
         var origin = isFromAgent ? "in the agent's configuration" : $"in {Path.GetFileName(file)}";
-        return isFromAgent || value is not null || file.Length == 0
-            ? (
-                origin,
-                "Correct the setting there, unless it is intended. Then reload the member.",
-                member.Commands.Reload()
-            )
-            : (origin, Advice, member.Commands.CommentOut(file, $@"/^\s*{name}\b/I"));
+        return (origin, "Correct the setting there, unless it is intended. Then reload the member.", null);
 
         bool IsSetLocally(string section) =>
             (member.Configuration.Local.Section[section] as JsonObject)?[name] is not null;

@@ -47,17 +47,11 @@ public sealed record CheckedMember(AdviceCommands Commands, PostgresEffectiveCon
 
     public bool IsInStandbyCluster { get; init; }
 
-    /// <summary>Whether clients connect through a pooler or a proxy, whose address PostgreSQL then sees.</summary>
-    public bool HasProxies { get; init; }
-
     /// <summary>The current faults that the member's other checks have found.</summary>
     public IEnumerable<Finding> Faults { get; init; } = [];
 
-    /// <inheritdoc cref="LogClassifier.RecurringError"/>
-    public string? RecurringError { get; init; }
-
-    /// <inheritdoc cref="LogClassifier.AreWritesFailing"/>
-    public bool AreWritesFailing { get; init; }
+    /// <inheritdoc cref="LogClassifier.FailedWrites"/>
+    public FailedWrites? FailedWrites { get; init; }
 
     /// <summary>The age of the oldest commit that is not archived; zero if there is none, null if unknown.</summary>
     internal TimeSpan? UnarchivedFor { get; init; }

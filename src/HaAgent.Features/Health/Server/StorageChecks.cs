@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Values;
+using HaAgent.Postgres.Connections.Sql;
 using static HaAgent.Model.Findings.Quantities;
 
 namespace HaAgent.Features.Health.Server;
@@ -28,9 +29,7 @@ internal static partial class StorageChecks
                date_part('epoch', clock_timestamp() - last_archived_time),
                EXISTS (SELECT FROM pg_stat_get_activity(NULL) WHERE backend_type = 'walsender'
                           AND application_name IN ('pg_receivewal', 'barman_receive_wal')),
-               current_setting('archive_timeout') <> '0',
-               (SELECT sourcefile FROM pg_settings WHERE name = 'archive_command'),
-               last_archived_time > pg_conf_load_time(), archived_count
+               current_setting('archive_timeout') <> '0'
           FROM pg_stat_archiver,
                (SELECT count(*) AS files, min(modification) AS oldest
                   FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready') w
@@ -77,9 +76,20 @@ internal static partial class StorageChecks
     public static readonly SqlCheck Wraparound = SqlCheck.FromRows(
         FindingCatalog.Wraparound,
         "End old transactions, drop abandoned slots, and then run VACUUM in that database.",
-        """
+        $"""
         SELECT ids > 2144000000, format('vacuum does not keep the database %s from %s ID wraparound', datname, kind),
-               format('age %s; writes stop at 2.1 billion', ids),
+               format('age %s; writes stop at 2.1 billion', ids) || COALESCE((
+                   SELECT format('; the oldest ID in use has the age %s, and belongs to %s', xids, holder)
+                     FROM (SELECT {PostgresQueries.SessionName}, GREATEST(age(backend_xid), age(backend_xmin)),
+                                  xact_start
+                             FROM pg_stat_activity a WHERE pid <> pg_backend_pid() AND query !~* '^(auto)?vacuum'
+                           UNION ALL
+                           SELECT 'a prepared transaction in ' || database, age(transaction), prepared
+                             FROM pg_prepared_xacts
+                           UNION ALL
+                           SELECT 'the slot ' || slot_name, GREATEST(age(xmin), age(catalog_xmin)), NULL
+                             FROM pg_replication_slots) holders (holder, xids, since)
+                    WHERE xids > ids / 4 ORDER BY xids DESC, since LIMIT 1), ''),
                NULL, NULL, CASE WHEN datallowconn THEN datname::text END
           FROM pg_database, LATERAL (VALUES
                    ('transaction', age(datfrozenxid), 'autovacuum_freeze_max_age'),
@@ -110,8 +120,8 @@ internal static partial class StorageChecks
     public static bool ArchivesWal(string? command) =>
         command is not (null or "" or "(disabled)") && !NoOpCommand().IsMatch(command);
 
-    /// <summary>Returns the advice for a slot that holds back WAL or vacuum. Only an unused slot is dropped.</summary>
-    public static (string Advice, string? Command) AdviseOnSlot(string name, bool isActive, CheckedMember member)
+    /// <summary>Returns the advice for a slot that holds back WAL. Only an unused slot is dropped.</summary>
+    private static (string Advice, string? Command) AdviseOnSlot(string name, bool isActive, CheckedMember member)
     {
         if (isActive || !member.IsLeader || member.MemberSlots.Contains(name))
         {
@@ -140,13 +150,13 @@ internal static partial class StorageChecks
             { IsInStandbyCluster: true } => FindingCatalog.ArchiveOnSource.Warning(
                 "this standby cluster archives no WAL, so a restore depends on the archive of its source",
                 "Check the source's archive and silence this finding, or archive here with archive_mode = always.",
-                member.Commands.EditConfig()
+                command: null
             ),
             _ => FindingCatalog.ArchiveOff.Warning(
                 hasNoOpCommand ? "archive_command discards the WAL" : "WAL is not archived",
                 hasNoOpCommand ? "it reports success without copying a file" : "archive_mode is off",
                 "Set archive_mode and archive_command, and take base backups. A replica is not a backup.",
-                member.Commands.EditConfig()
+                command: null
             ),
         };
 
@@ -159,7 +169,7 @@ internal static partial class StorageChecks
 
         if (seconds > MaxArchiveDelaySeconds && !isDelayLimited)
         {
-            yield return FindingCatalog.ArchiveTimeoutOff.Warning(
+            yield return FindingCatalog.ArchiveLag.Warning(
                 "archive_timeout is 0, so commits wait for a full WAL file",
                 $"the oldest commit that is not archived is {FormatSeconds(seconds)} old",
                 "Set archive_timeout to the longest period of commits that a restore may lose.",
@@ -191,13 +201,15 @@ internal static partial class StorageChecks
             ),
             _ => default,
         };
-        return kind?.Create(
-            severity,
-            cause,
-            $"WAL files waiting: {waitingFiles}; {progress}",
-            "Fix archive_command or its destination. Until then, pg_wal grows; never delete files in it.",
-            command: null
-        );
+        return kind
+            ?.Create(
+                severity,
+                cause,
+                $"WAL files waiting: {waitingFiles}; {progress}",
+                "Fix archive_command or its destination. Until then, pg_wal grows; never delete files in it.",
+                command: null
+            )
+            .WithDetail(severity == Severity.Critical ? member.ArchiveError : null);
 
         static (FindingKind, Severity, string) Failure(string text) =>
             (FindingCatalog.ArchiveFailing, Severity.Critical, text);

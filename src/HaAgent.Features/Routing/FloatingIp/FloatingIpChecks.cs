@@ -149,6 +149,6 @@ internal static class FloatingIpChecks
             evidence,
             "Use \"*\" as the host in postgresql.listen, and restart the service, on the replicas first. "
                 + "If the address is meant for a proxy, add it with that port to haagent.client_addresses.",
-            AdviceCommands.RestartAgentAndServer()
+            command: null
         );
 }

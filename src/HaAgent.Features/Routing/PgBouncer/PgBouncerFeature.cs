@@ -49,28 +49,10 @@ internal sealed class PgBouncerFeature : IAgentFeature
         services.AddSingleton<IConnectionPoolers>(provider => provider.GetRequiredService<PgBouncerService>());
         services.AddSingleton<FeatureMetrics>(WriteMetrics);
         services.AddSingleton(provider => CreateCheck(provider.GetRequiredService<PoolerMonitor>()));
-        services.AddSingleton(provider =>
-            CreateLogCheck(
-                provider.GetRequiredService<PgBouncerService>(),
-                provider.GetRequiredService<PoolerContext>()
-            )
-        );
     }
 
     private static NodeCheck CreateCheck(PoolerMonitor monitor) =>
         new("PgBouncer", Question.Writes, CheckSchedule.Continuous, monitor.RunAsync) { MayBlock = false };
-
-    private static NodeCheck CreateLogCheck(PgBouncerService poolers, PoolerContext context)
-    {
-        var log = new PoolerLogCheck();
-        return new("PgBouncer's log", Question.Writes, CheckSchedule.Continuous, ReadLogAsync)
-        {
-            AppliesTo = _ => poolers.LocalLogFile is ['/', ..],
-        };
-
-        Task<IEnumerable<Finding>> ReadLogAsync(CheckContext check) =>
-            Task.FromResult(poolers.LocalLogFile is ['/', ..] path ? log.Run(path, check.Commands, context.Now) : []);
-    }
 
     private static void WriteMetrics(MetricsWriter metrics, NodeStatus status)
     {

@@ -52,9 +52,6 @@ internal sealed class PgBouncerService : IConnectionPoolers, IReloadable, IAsync
     /// <summary>What the last probe of the local pooler has found; null if there is no problem.</summary>
     public Finding? LocalProblem { get; private set; }
 
-    /// <inheritdoc cref="PoolerRepointer.LogFile"/>
-    public string? LocalLogFile { get; private set; }
-
     /// <summary>The options in use, with the current credentials; null if the service is off.</summary>
     public PgBouncerOptions? Options => _options;
 
@@ -210,7 +207,6 @@ internal sealed class PgBouncerService : IConnectionPoolers, IReloadable, IAsync
                     Publish(current is null ? null : await current.UpdateAsync(stopping))
                 );
                 LocalProblem = current?.Problem;
-                LocalLogFile = current?.LogFile;
                 await WaitForNextProbeAsync(repointer, stopping);
             }
         }

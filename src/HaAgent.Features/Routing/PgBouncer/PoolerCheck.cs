@@ -6,11 +6,9 @@ using HaAgent.Postgres.Connections.Sql;
 namespace HaAgent.Features.Routing.PgBouncer;
 
 /// <summary>The result of a <see cref="PoolerCheck"/>.</summary>
-/// <param name="Databases">The databases that point to the leader.</param>
 /// <param name="Settings">The pooler's settings; null after a failure or without a leader.</param>
 internal sealed record PoolerReport(
     IReadOnlyList<Finding> Findings,
-    IReadOnlyList<PooledDatabase> Databases,
     IReadOnlyDictionary<string, string>? Settings = null,
     bool HasClients = false
 );
@@ -55,7 +53,7 @@ internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
 
             if (leader is null)
             {
-                return new(findings, []);
+                return new(findings);
             }
 
             var pools = await console.GetPoolsAsync(cancellationToken);
@@ -75,7 +73,6 @@ internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
                 ?? await CheckWaitsAsync(console, pools, databases, leader);
             return new(
                 fault is null ? findings : [.. findings, fault],
-                [.. all.Where(database => PointsTo(database, leader))],
                 settings,
                 HasClients: pools.Any(pool =>
                     pool.Clients > 0 && databases.Exists(database => database.Name == pool.Database)
@@ -84,7 +81,7 @@ internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
         }
         catch (PgBouncerException e)
         {
-            return new([await CheckSuspensionAsync(console) ?? ReportFailure(e)], []);
+            return new([await CheckSuspensionAsync(console) ?? ReportFailure(e)]);
         }
     }
 
@@ -100,11 +97,11 @@ internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
 
     /// <summary>Only a warning, because the pooler may still point to the present leader.</summary>
     public Finding ReportNotRepointed(string problem) =>
-        FindingCatalog.PoolerNotRepointed.Warning(
+        FindingCatalog.PoolerUnmanaged.Warning(
             $"the agent cannot point {Name} to the leader",
             problem,
             "The agent must be able to replace haagent.pgbouncer.databases_file, and pgbouncer.ini must include it.",
-            Run("SHOW DATABASES")
+            command: null
         );
 
     /// <summary>Reports a database in which one connected client would abort a switchover; otherwise null.</summary>
@@ -114,11 +111,11 @@ internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
             from database in databases
             let mode = database.PoolMode.Length > 0 ? database.PoolMode : settings.GetValueOrDefault("pool_mode")
             where mode == "session" && options.Selects(database.Name) && !options.TerminatesOnTimeout
-            select FindingCatalog.PoolerSessionMode.Warning(
+            select FindingCatalog.PoolerSetting.Warning(
                 $"{Name} cannot pause the database {database.Name} while it has a client",
                 "pool_mode = session",
                 "Use transaction pooling, or set haagent.pgbouncer.on_pause_timeout to terminate.",
-                Run("SHOW POOLS")
+                command: null
             );
         return affected.FirstOrDefault();
     }
@@ -138,7 +135,7 @@ internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
         var retry = settings.GetValueOrDefault("server_login_retry");
         if (ValueParsers.ParseReal(retry) > MaxLoginRetrySeconds)
         {
-            yield return FindingCatalog.PoolerLoginRetry.Warning(
+            yield return FindingCatalog.PoolerSetting.Warning(
                 $"{Name} can keep rejecting clients after a failover",
                 $"server_login_retry = {retry}",
                 "Set server_login_retry to 1, also in pgbouncer.ini.",
@@ -148,11 +145,11 @@ internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
 
         if (databases.Find(database => database.MinPoolSize > 0) is { } filled)
         {
-            yield return FindingCatalog.PoolerMinPoolSize.Warning(
+            yield return FindingCatalog.PoolerSetting.Warning(
                 $"{Name} can reject clients after a switchover",
                 $"min_pool_size = {filled.MinPoolSize} for the database {filled.Name}",
                 "Set min_pool_size to 0 for the databases that follow the leader, and reload PgBouncer.",
-                Run("RELOAD")
+                command: null
             );
         }
 
@@ -165,11 +162,11 @@ internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
     private Finding? CheckAuthentication(IReadOnlyDictionary<string, string> settings) =>
         settings.GetValueOrDefault("auth_type") is ("trust" or "any") and var method
         && !LoopbackHost.MatchesAll(settings.GetValueOrDefault("listen_addr", ""))
-            ? FindingCatalog.PoolerTrust.Warning(
+            ? FindingCatalog.TrustAuthentication.Warning(
                 $"{Name} admits remote clients without authentication",
                 $"auth_type = {method}",
                 "Set auth_type to scram-sha-256 in pgbouncer.ini, and reload PgBouncer.",
-                Run("RELOAD")
+                command: null
             )
             : null;
 
@@ -196,7 +193,7 @@ internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
         try
         {
             return console.IsConnected && await console.IsPausedAsync(mayLogError: true, CancellationToken.None)
-                ? FindingCatalog.PoolerSuspended.Critical(
+                ? FindingCatalog.PoolerPaused.Critical(
                     $"{Name} is suspended, and accepts no connections",
                     "Run the command on its host, unless an operator is working on it. The signal resumes PgBouncer, and does not stop it.",
                     AdviceCommands.ResumePooler()
@@ -259,7 +256,7 @@ internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
         }
 
         var finding = ReportWait(pool, database);
-        if (Holders is null || finding.Kind != FindingCatalog.PoolerClientsWaiting || !PointsTo(database, leader))
+        if (Holders is null || finding.Kind != FindingCatalog.PoolerFull || !PointsTo(database, leader))
         {
             return finding;
         }
@@ -286,9 +283,9 @@ internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
                 $"{Name} cannot log in to PostgreSQL at {database.Server}",
                 waits,
                 "Check the firewall, pg_hba.conf and the password in auth_file.",
-                AdviceCommands.ShowPoolerStatus()
+                command: null
             )
-            : FindingCatalog.PoolerClientsWaiting.Create(
+            : FindingCatalog.PoolerFull.Create(
                 severity,
                 $"a pool of {Name} is exhausted{cause}",
                 $"all {servers} server connections are in use; {waits}",
@@ -313,10 +310,10 @@ internal sealed class PoolerCheck(SqlAddress address, PgBouncerOptions options)
 
     private Finding ReportLogin(string? reason) =>
         FindingCatalog
-            .PoolerLogin.Warning(
+            .PoolerUnmanaged.Warning(
                 $"{Name} rejects the agent's login or commands",
                 "Check haagent.pgbouncer.authentication, and admin_users and auth_file in pgbouncer.ini.",
-                AdviceCommands.ShowPoolerStatus()
+                command: null
             )
             .WithDetail(reason);
 

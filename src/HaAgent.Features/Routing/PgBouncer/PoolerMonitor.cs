@@ -1,9 +1,7 @@
 using HaAgent.Features.Health.Scheduling;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
-using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
-using HaAgent.Postgres;
 using HaAgent.Postgres.Connections.Sql;
 using HaAgent.Postgres.Server.Monitoring;
 
@@ -13,18 +11,8 @@ namespace HaAgent.Features.Routing.PgBouncer;
 /// Reports the probe of the local pooler. On the leader, also queries all poolers, and resumes those that are still
 /// paused for a past outage. Not thread-safe.
 /// </summary>
-internal sealed class PoolerMonitor(
-    PoolerContext context,
-    PgBouncerService service,
-    LocalPostgresServer postgres,
-    ServerClient client
-)
+internal sealed class PoolerMonitor(PoolerContext context, PgBouncerService service, ServerClient client)
 {
-    /// <summary>The connections that the advice leaves for clients that use no pooler.</summary>
-    private const int SpareConnections = 20;
-    private const int DefaultSuperuserConnections = 3;
-    private const double NearlyAll = 0.9;
-
     /// <summary>How long the process on a pooler's host has to end its own pause while the leader serves.</summary>
     private static readonly TimeSpan TakeoverDelay = TimeSpan.FromSeconds(3);
 
@@ -67,7 +55,6 @@ internal sealed class PoolerMonitor(
         return RedundantRoutes
             .Judge([.. routes])
             .Append(local)
-            .Append(CheckOpenConnections([.. reports.SelectMany(report => report.Databases)], check.Commands))
             .OfType<Finding>()
             .Where(finding => finding.Kind != FindingCatalog.PoolerPaused || !IsHandingOver())
             .DistinctBy(finding => finding.Cause)
@@ -156,34 +143,5 @@ internal sealed class PoolerMonitor(
         SqlAddress[] local = options.Address is null ? [] : [options.Address];
         var addresses = options.PausesPoolers ? PoolerPauser.GetAddresses(options, cluster) : local;
         return [.. addresses.Select(address => context.CreateConsole(address, options))];
-    }
-
-    private Finding? CheckOpenConnections(List<PooledDatabase> databases, AdviceCommands commands)
-    {
-        if (databases.Count == 0)
-        {
-            return null;
-        }
-
-        var parameters = postgres.Configuration.GetParameters(isPrimary: true);
-        var limit = Read("max_connections");
-        var reserved =
-            (Read("superuser_reserved_connections") ?? DefaultSuperuserConnections)
-            + (Read("reserved_connections") ?? 0);
-        var open = databases.Sum(database => database.Connections);
-        if (limit is null || open + reserved < limit * NearlyAll)
-        {
-            return null;
-        }
-
-        return FindingCatalog.PoolerExhaustsServer.Warning(
-            "PgBouncer's pools use up max_connections",
-            $"{databases.Count} pools have {open} connections to the primary; "
-                + $"max_connections is {limit}, of which {reserved} are reserved",
-            "Lower pool_size or max_db_connections in PgBouncer, or raise max_connections and restart the members.",
-            commands.SetParameter("max_connections", $"{open + reserved + SpareConnections}")
-        );
-
-        long? Read(string name) => ValueParsers.ParseInteger(parameters.GetValueOrDefault(name));
     }
 }

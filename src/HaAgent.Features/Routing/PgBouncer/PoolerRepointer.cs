@@ -27,6 +27,7 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
     private Instant _mayReloadAt;
     private bool _hasFileChanged;
     private bool _mayUseFormerLeader;
+    private bool _hasRestoredSettings;
     private TakeoverStage _takeover;
     private PoolerTarget? _applied;
     private string? _loggedProblem;
@@ -46,9 +47,6 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
 
     /// <summary>What the last update has found; null if it has succeeded.</summary>
     public Finding? Problem { get; private set; }
-
-    /// <summary>The pooler's <c>logfile</c>, which is read again after each failure; null if it is unknown.</summary>
-    public string? LogFile { get; private set; }
 
     /// <summary>
     /// Completes when the pooler closes its console. Null unless the last update has left nothing to wait for or retry.
@@ -86,11 +84,11 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
             }
 
             await Outage.ResumeIfDueAsync(cancellationToken);
-            if (LogFile is null || Problem is not null)
+            if (!_hasRestoredSettings || Problem is not null)
             {
                 var settings = await _console.GetSettingsAsync(cancellationToken);
                 await _console.RestoreSettingsAsync(settings, cancellationToken);
-                LogFile = settings.GetValueOrDefault("logfile", "");
+                _hasRestoredSettings = true;
             }
 
             Report(problem);

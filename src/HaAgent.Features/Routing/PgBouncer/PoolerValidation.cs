@@ -35,7 +35,7 @@ internal static class PoolerValidation
             // Another host may be down for maintenance, which is no fault of this configuration.
             var isLocal = address == options.Address;
             var byIsError = report.Findings.ToLookup(finding =>
-                finding.Kind == FindingCatalog.PoolerLogin || (isLocal && finding.IsFault)
+                finding.Kind == FindingCatalog.PoolerUnmanaged || (isLocal && finding.IsFault)
             );
             var setting = $"{PgBouncerOptions.Section}.{(isLocal ? "address" : "poolers")}";
             errors.AddRange(byIsError[true].Select(finding => $"{setting}: {finding.Describe()}. {finding.Advice}"));

@@ -11,9 +11,9 @@ public sealed class DiskChecksTests
     [InlineData(0, 0, 50, 0, "")]
     [InlineData(10_000, 999, 50, 0, "Warning disk_space")]
     [InlineData(10_000, 499, 50, 0, "Critical disk_space")]
-    [InlineData(100, 47, 50, 0, "Critical disk_space, Critical disk_full")]
-    [InlineData(100, 100, 49, 0, "Warning disk_inodes")]
-    [InlineData(100, 100, 0, 0, "Warning disk_inodes, Critical disk_full")]
+    [InlineData(100, 47, 50, 0, "Critical disk_full")]
+    [InlineData(100, 100, 49, 0, "Warning disk_space")]
+    [InlineData(100, 100, 0, 0, "Critical disk_full")]
     [InlineData(100, 100, 50, Libc.ST_RDONLY, "Critical disk_read_only")]
     public void AppliesTheThresholds(long megabytes, long free, long freeInodes, long flags, string expected)
     {

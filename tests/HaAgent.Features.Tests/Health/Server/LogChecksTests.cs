@@ -1,5 +1,4 @@
 using HaAgent.Features.Health.Server;
-using HaAgent.Model.Findings;
 using HaAgent.Model.Server;
 using HaAgent.Postgres.Server.Monitoring;
 using HaAgent.Shared.Servers;
@@ -19,6 +18,6 @@ public class LogChecksTests
 
         var findings = new LogChecks(context).Run(member, shouldStream: false, startError: null);
 
-        Assert.Contains(findings, finding => finding.Kind == FindingCatalog.ServerError);
+        Assert.Contains(findings, finding => finding.Id == "server_error");
     }
 }

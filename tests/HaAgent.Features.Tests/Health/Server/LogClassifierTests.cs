@@ -1,5 +1,4 @@
 using HaAgent.Features.Health.Server;
-using HaAgent.Features.Routing.PgBouncer;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Features.Tests.Health.Server;
@@ -11,7 +10,7 @@ public class LogClassifierTests
 
     private static readonly LogCondition[] Healthy = [LogCondition.Once, LogCondition.Repeated];
 
-    private readonly LogClassifier _classifier = new(LogRule.Server);
+    private readonly LogClassifier _classifier = new();
 
     [Theory]
     [InlineData(Login, 4, "")]
@@ -27,9 +26,8 @@ public class LogClassifierTests
     [InlineData("ERROR:  42501: permission denied for table t", 5, "queries_failing")]
     [InlineData("LOG:  00000: statement: SELECT 'PANIC:  x'", 50, "")]
     [InlineData("3/7,0,ERROR,42501,\"permission denied for table t\",,,,,,\"SELECT 'PANIC:  '\"", 5, "queries_failing")]
-    [InlineData("""{"error_severity":"ERROR","message":"could not open file \"base/5/9\""}""", 1, "data_corrupt")]
+    [InlineData("""{"error_severity":"ERROR","message":"could not open file \"base/5/9\""}""", 1, "queries_failing")]
     [InlineData(PrevLink, 50, "")]
-    [InlineData("LOG:  background worker \"apply\" (PID 7) exited with exit code 1", 5, "worker_failing")]
     public void ClassifiesTheMessagesOfARunningServer(string message, int count, string expected)
     {
         Add(message, count, Healthy);
@@ -50,10 +48,8 @@ public class LogClassifierTests
     public void DistinguishesFailedWritesFromOtherErrors(string entry, bool isWrite)
     {
         _classifier.Add(Enumerable.Repeat(entry, 5).SelectMany(text => text.Split('\n')), Healthy, Instant.Zero);
-        Assert.Equal(isWrite, _classifier.AreWritesFailing);
 
-        _classifier.Add([], Healthy, Instant.Zero + TimeSpan.FromSeconds(20));
-        Assert.False(_classifier.AreWritesFailing);
+        Assert.Equal(isWrite ? 5 : null, _classifier.FailedWrites?.Count);
     }
 
     [Fact]
@@ -68,10 +64,10 @@ public class LogClassifierTests
     public void AdvisesNoReinit_WhileTheReplicaCannotConnectOrStreamsAgain()
     {
         Add(PrevLink, 3, [LogCondition.NotStreaming]);
-        Assert.Equal("wal_mismatch", GetIds(afterSeconds: 0));
+        Assert.Equal("wal_unusable", GetIds(afterSeconds: 0));
 
         Add("FATAL:  could not connect to the primary server: timeout expired", 3, [LogCondition.NotStreaming]);
-        Assert.Equal("replication_failed", GetIds(afterSeconds: 0));
+        Assert.Equal("server_error", GetIds(afterSeconds: 0));
 
         Add("", 0, Healthy);
         Assert.Equal("", GetIds(afterSeconds: 0));
@@ -93,16 +89,6 @@ public class LogClassifierTests
         );
 
         Assert.Equal("cp: No space left; LOG:  archive command failed with exit code 1", _classifier.ArchiveError);
-    }
-
-    [Fact]
-    public void ReportsOneMessageOfPgBouncerAboutFileDescriptors()
-    {
-        var classifier = new LogClassifier(PoolerLogCheck.Rules);
-        classifier.Add(["ERROR:  accept() failed: Too many open files"], [LogCondition.Repeated], Instant.Zero);
-
-        var finding = Assert.Single(classifier.GetFindings(new("demo", new("a")), Instant.Zero));
-        Assert.Contains("file descriptors", finding.Cause, StringComparison.Ordinal);
     }
 
     private void Add(string message, int count, LogCondition[] conditions) =>

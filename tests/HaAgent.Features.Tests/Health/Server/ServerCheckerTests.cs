@@ -6,6 +6,7 @@ using HaAgent.Model.Formats;
 using HaAgent.Shared.Servers;
 using HaAgent.Testing;
 using HaAgent.Testing.Postgres;
+using HaAgent.Testing.Processes;
 using Npgsql;
 
 namespace HaAgent.Features.Tests.Health.Server;
@@ -29,9 +30,7 @@ public sealed class ServerCheckerTests : IAsyncLifetime
                 parameters["work_mem"] = "8MB";
                 parameters["autovacuum_freeze_max_age"] = 100_000;
             },
-            dynamicConfig: JsonNode
-                .Parse("""{"postgresql": {"parameters": {"max_connections": 25, "max_prepared_transactions": 1}}}""")!
-                .AsObject()
+            dynamicConfig: JsonNode.Parse("""{"postgresql": {"parameters": {"max_connections": 25}}}""")!.AsObject()
         );
         _member = new(new("demo", new("a")), _server.Server.Configuration, IsLeader: true);
         await SetAsync("archive_command = 'test -f %p'");
@@ -45,21 +44,26 @@ public sealed class ServerCheckerTests : IAsyncLifetime
     {
         await _server.QueryAsync("""CREATE ROLE "a'; b" LOGIN PASSWORD 'x'""");
         await _server.QueryAsync("CREATE DATABASE shop");
+        var refusal = FindingCatalog.QueriesFailing.Warning(
+            "clients keep trying to write in read-only sessions",
+            "",
+            null
+        );
+        _member = _member with { Faults = [refusal] };
         (string Statement, string Expected)[] cases =
         [
             ($"ALTER SYSTEM {ReadOnly} = on", "Critical read_only: .*set by ALTER SYSTEM"),
-            ($"ALTER DATABASE postgres {ReadOnly} = yes", "Warning read_only_default: .*DATABASE postgres"),
+            ($"ALTER DATABASE postgres {ReadOnly} = yes", "Warning read_only: .*DATABASE postgres"),
             ($"ALTER DATABASE shop {ReadOnly} = on", "Critical read_only: .*DATABASE shop"),
             ($"ALTER ROLE ALL {ReadOnly} = 1", "Critical read_only: .*ROLE ALL"),
-            ($"ALTER ROLE \"a'; b\" IN DATABASE shop {ReadOnly} = on", "Warning read_only_default"),
-            ("ALTER ROLE \"a'; b\" CONNECTION LIMIT 0", "connection_limit: the role a'; b .*0 of 0"),
-            ("ALTER DATABASE shop CONNECTION LIMIT 0", "connection_limit: the database shop"),
+            ($"ALTER ROLE \"a'; b\" IN DATABASE shop {ReadOnly} = on", "Warning read_only"),
+            ("ALTER ROLE \"a'; b\" CONNECTION LIMIT 0", "connections_exhausted: the role a'; b .*0 of 0"),
+            ("ALTER DATABASE shop CONNECTION LIMIT 0", "connections_exhausted: the database shop"),
             ("ALTER DATABASE shop ALLOW_CONNECTIONS false", "shop accepts no connections"),
-            ("ALTER SYSTEM SET autovacuum = off", "autovacuum_off"),
             ("ALTER SYSTEM SET full_page_writes = off", "durability_off: full_page_writes"),
             ("ALTER SYSTEM SET work_mem = '9MB'", "parameter_overridden: the configured work_mem"),
-            ("ALTER SYSTEM SET shared_preload_libraries = 'plpgsql,pgoutput'", "missing: plpgsql,pgoutput in"),
-            ("ALTER SYSTEM SET shared_preload_libraries = plpgsql, typo, '$libdir/pgoutput'", "missing: typo in"),
+            ("ALTER SYSTEM SET shared_preload_libraries = 'plpgsql,pgoutput'", "file_error: plpgsql,pgoutput in"),
+            ("ALTER SYSTEM SET shared_preload_libraries = plpgsql, typo, '$libdir/pgoutput'", "file_error: typo in"),
         ];
         foreach (var (statement, expected) in cases)
         {
@@ -67,13 +71,68 @@ public sealed class ServerCheckerTests : IAsyncLifetime
             await CureAsync(expected);
         }
 
-        await _server.QueryAsync("ALTER ROLE \"a'; b\" VALID UNTIL '2020-01-01'");
-        await CureAsync("password_expired");
-
         var fault = Assert.Single(await CheckAsync(), finding => finding.IsFault);
         Assert.Equal("a restart is pending for shared_preload_libraries", fault.Cause);
         await _server.QueryAsync("ALTER SYSTEM RESET shared_preload_libraries");
         Assert.DoesNotContain(await CheckAsync(), finding => finding.IsFault);
+    }
+
+    [Fact]
+    public async Task ReportsOnlyTheRolesThatAreInUse()
+    {
+        await _server.QueryAsync("CREATE ROLE retired LOGIN PASSWORD 'x' VALID UNTIL '2020-01-01'");
+        await _server.QueryAsync($"CREATE ROLE app LOGIN PASSWORD 'x'; ALTER ROLE app {ReadOnly} = on");
+        await using var source = _server.CreateDataSource();
+        await using var session = new NpgsqlConnection(
+            $"{source.ConnectionString};Username=app;Password=x;Database=postgres;Pooling=false"
+        );
+        await session.OpenAsync(TestServer.Cancellation);
+        Assert.DoesNotContain(await CheckAsync(), finding => finding.IsFault);
+
+        await _server.QueryAsync("ALTER ROLE app NOLOGIN VALID UNTIL '2020-01-01'");
+
+        var fault = await WaitForAsync("role_disabled: the role app lacks the attribute LOGIN and .* expired");
+        Assert.Null(fault.Command);
+    }
+
+    [Fact]
+    public async Task ReportsACorruptPage()
+    {
+        await _server.QueryAsync("CREATE TABLE t AS SELECT 1");
+        var file = Path.Join(
+            _server.Options.DataDirectory,
+            await _server.QueryAsync("SELECT pg_relation_filepath('t')")
+        );
+        await _server.StopAsync();
+
+        // The program fails if the cluster already has checksums, as by default since PostgreSQL 18.
+        var program = _member.Configuration.GetToolPath("pg_checksums");
+        await CommandRunner.RunAsync(
+            program,
+            ["--enable", "--no-sync", _server.Options.DataDirectory],
+            TestServer.WaitTimeout
+        );
+        var page = await File.ReadAllBytesAsync(file, TestServer.Cancellation);
+        page[^1] ^= 1;
+        await File.WriteAllBytesAsync(file, page, TestServer.Cancellation);
+        await _server.StartAsync(asPrimary: true);
+        await _server.ProbeAsync();
+
+        await Assert.ThrowsAsync<PostgresException>(() => _server.QueryAsync("TABLE t"));
+
+        await WaitForAsync("Critical checksum_failure: .*database postgres");
+    }
+
+    [Fact]
+    public async Task ReportsAStandbyLeaderThatArchivesNothing()
+    {
+        await using var standby = await _server.StartReplicaAsync("b");
+        await standby.ProbeAsync();
+        var member = _member with { IsInStandbyCluster = true };
+
+        var findings = await new ServerChecker(standby.Server.Storage).CheckActivityAsync(member);
+
+        Assert.Contains(findings, finding => finding.Id == "archive_on_source");
     }
 
     [Fact]
@@ -90,7 +149,7 @@ public sealed class ServerCheckerTests : IAsyncLifetime
     {
         _member = _member with { IsLeader = false };
         await SetAsync("recovery_min_apply_delay = '1h'");
-        await WaitForAsync("delayed_candidate: recovery_min_apply_delay is 1h");
+        await WaitForAsync("replay_delayed: recovery_min_apply_delay is 1h");
         _member = _member with { NoFailover = true };
         await AppendAsync("pg_hba.conf", "hostssl all all ::1/128 md5");
         Assert.DoesNotContain(await CheckAsync(), finding => finding.IsFault);
@@ -113,7 +172,7 @@ public sealed class ServerCheckerTests : IAsyncLifetime
     {
         await _server.QueryAsync("SELECT pg_create_physical_replication_slot('old', true)::text");
         await _server.QueryAsync(string.Join(';', Enumerable.Repeat(SwitchWal, 11)));
-        await WaitForAsync("Ok .*the archive has all commits");
+        await WaitUntilArchivedAsync();
         Assert.Equal("old", (await WaitForAsync("Warning slot_retains_wal: the inactive physical slot old")).Peer);
         _member = _member with { OversizedSlot = "old" };
         await WaitForAsync("Critical slot_fills_disk");
@@ -137,7 +196,7 @@ public sealed class ServerCheckerTests : IAsyncLifetime
     public async Task StatesTheAgeOfTheOldestCommitThatIsNotArchived()
     {
         await _server.QueryAsync($"{SwitchWal}; CHECKPOINT");
-        await WaitForAsync("the archive has all commits");
+        await WaitUntilArchivedAsync();
 
         var commits = new UnarchivedCommits(Path.Join(_server.Options.DataDirectory, "pg_wal"));
         var before = DateTimeOffset.UtcNow;
@@ -147,7 +206,9 @@ public sealed class ServerCheckerTests : IAsyncLifetime
         Assert.InRange(after - commits.GetAge(after)!.Value, before, after.AddTicks(-1));
 
         await SetAsync("archive_command = 'false'");
-        await WaitForAsync("the commits of the last [0-9]+ s are not archived yet");
+        await Eventually.HoldsAsync("the parameter is in force", TestServer.WaitTimeout, async () =>
+            await _server.QueryAsync("SHOW archive_command") == "false"
+        );
         await _server.QueryAsync(SwitchWal);
         await _server.QueryAsync("CREATE TABLE third ()");
         Assert.Null(new UnarchivedCommits(Path.Join(_server.Options.DataDirectory, "pg_twophase")).GetAge(after));
@@ -163,7 +224,7 @@ public sealed class ServerCheckerTests : IAsyncLifetime
         var member = _member with { UnarchivedFor = TimeSpan.FromMinutes(minutes) };
         var findings = StorageChecks.Archiver.Judge([true, "cp", null, 0L, 0.0, 1.0, false, hasTimeout], member);
 
-        Assert.Equal(warns, findings.Any(finding => finding?.Kind == FindingCatalog.ArchiveTimeoutOff));
+        Assert.Equal(warns, findings.Any(finding => finding?.Id == "archive_lag"));
     }
 
     [Fact]
@@ -181,44 +242,6 @@ public sealed class ServerCheckerTests : IAsyncLifetime
         Assert.False(await HasOverrideAsync());
 
         async Task<bool> HasOverrideAsync() => (await _server.ProbeAsync()).HasLocalCommitOverride;
-    }
-
-    [Fact]
-    public async Task ReportsARejectedSubnet_OnlyBehindAProxy()
-    {
-        string[] rules = ["host all all 10.9.0.0/16 reject", "host all all 0.0.0.0/0 reject"];
-        await File.AppendAllLinesAsync(
-            Path.Join(_server.Options.DataDirectory, "pg_hba.conf"),
-            rules,
-            TestServer.Cancellation
-        );
-        await _server.QueryAsync("SELECT pg_reload_conf()::text");
-        Assert.Null(await FindAsync("hba_bypassed"));
-
-        _member = _member with { HasProxies = true };
-        await WaitForAsync(@"hba_bypassed: .* line [0-9]+ \(10.9.0.0/255.255.0.0\)$");
-    }
-
-    [Fact]
-    public async Task DoesNotConfirmAuthentication_WithUnloadedRulesOrTrustForAProxy()
-    {
-        var path = Path.Join(_server.Options.DataDirectory, "pg_hba.conf");
-        _member = _member with { HasProxies = true };
-        Assert.Equal(Severity.Ok, (await FindTrustAsync()).Severity);
-
-        await File.AppendAllLinesAsync(path, ["host app all 127.0.0.1/32 trust"], TestServer.Cancellation);
-        File.SetLastWriteTimeUtc(path, DateTime.UtcNow.AddMinutes(1));
-        Assert.Contains("has changed since", (await FindTrustAsync()).Cause, StringComparison.Ordinal);
-
-        File.SetLastWriteTimeUtc(path, DateTime.UtcNow.AddMinutes(-10));
-        Assert.Contains("may come from a proxy", (await FindTrustAsync()).Cause, StringComparison.Ordinal);
-
-        async Task<Finding> FindTrustAsync()
-        {
-            var checker = new ServerChecker(_server.Server.Storage);
-            var findings = await checker.CheckFilesAsync(_member);
-            return findings.Single(finding => finding.Kind == FindingCatalog.HbaTrust);
-        }
     }
 
     [Fact]
@@ -265,19 +288,21 @@ public sealed class ServerCheckerTests : IAsyncLifetime
         await using var idle = await source.OpenConnectionAsync(TestServer.Cancellation);
         await using var begin = new NpgsqlCommand("BEGIN; SELECT txid_current()", idle);
         await begin.ExecuteNonQueryAsync(TestServer.Cancellation);
-        await _server.QueryAsync("BEGIN; PREPARE TRANSACTION 'lost'");
         await _server.QueryAsync("DO $$BEGIN FOR i IN 0..300000 LOOP PERFORM txid_current(); COMMIT; END LOOP; END$$");
         await _server.QueryAsync(SwitchWal);
 
-        await WaitForAsync($"xmin_horizon: process {idle.ProcessID} ");
-        await WaitForAsync("Warning wraparound");
+        await WaitForAsync($"Warning wraparound: .* belongs to process {idle.ProcessID} ");
 
-        // The remaining findings have a threshold of one minute.
+        // The archiver has a threshold of one minute.
         await Task.Delay(TimeSpan.FromMinutes(1), TestServer.Cancellation);
         await WaitForAsync("Critical archive_failing: archive_command hangs");
-        await WaitForAsync("prepared_transaction: .*'lost'");
-        await CureAsync($"idle_transaction: process {idle.ProcessID} ");
     }
+
+    private Task WaitUntilArchivedAsync() =>
+        Eventually.HoldsAsync("the archive has all commits", TestServer.WaitTimeout, () =>
+            new UnarchivedCommits(Path.Join(_server.Options.DataDirectory, "pg_wal")).GetAge(DateTimeOffset.UtcNow)
+            == TimeSpan.Zero
+        );
 
     private Task<string?> SetAsync(string assignment) =>
         _server.QueryAsync($"ALTER SYSTEM SET {assignment}; SELECT pg_reload_conf()");
@@ -287,7 +312,7 @@ public sealed class ServerCheckerTests : IAsyncLifetime
         var checker = new ServerChecker(_server.Server.Storage);
         List<Finding> findings =
         [
-            .. await checker.CheckSessionsAsync(_member, countErrors: () => 0),
+            .. await checker.CheckSessionsAsync(_member),
             .. await checker.CheckActivityAsync(_member),
             .. await checker.CheckFilesAsync(_member),
         ];

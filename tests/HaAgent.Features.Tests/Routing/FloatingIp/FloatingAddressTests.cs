@@ -113,6 +113,18 @@ public class FloatingAddressTests
         Assert.Null(FloatingIpChecks.CheckSubnet(address));
     }
 
+    [Fact]
+    public void ReportsAnAddressOutsideTheSubnets_AndOneThatAnotherProgramHasAssigned()
+    {
+        var outside = new FloatingIpOptions(System.Net.IPAddress.Parse("192.0.2.7"), "lo");
+        var assigned = new FloatingIpOptions(System.Net.IPAddress.Loopback, "lo");
+
+        Assert.Equal("floating_ip_subnet", FloatingIpChecks.CheckSubnet(outside)?.Id);
+        Assert.Contains(FloatingIpChecks.CheckOwner(assigned), finding =>
+            finding.Id == "floating_ip_missing" && finding.Cause.Contains("another program", StringComparison.Ordinal)
+        );
+    }
+
     /// <summary>Each level of the kernel's timer wheel has 63 usable slots, and is eight times as coarse.</summary>
     private static double GetTimerGranularity(double seconds, int hertz)
     {

@@ -111,7 +111,30 @@ public sealed class PgBouncerConsoleTests : IDisposable
 
         var report = await new PoolerCheck(address, options).RunAsync(console, leader: null, Token);
 
-        Assert.Equal(isReported, report.Findings.Any(finding => finding.Id == "pooler_trust"));
+        Assert.Equal(isReported, report.Findings.Any(finding => finding.Id == "trust_authentication"));
+    }
+
+    [Fact]
+    public async Task ReportsClientsThatWaitForALoginToTheServer()
+    {
+        // The pooler's database points to a port on which nothing listens.
+        await using var pooler = await StartAsync("server_login_retry = 60");
+        var leader = new SqlAddress("127.0.0.1", 1);
+        var address = SqlAddress.Parse(pooler.Address)!;
+        await using var console = Connect(address, []);
+        var section = new JsonObject { ["pgbouncer"] = PgBouncerServer.BuildSection(local: null, [pooler]) };
+        var check = new PoolerCheck(address, PgBouncerOptions.Read(new JsonObject { ["haagent"] = section })!);
+        await using var client = new NpgsqlConnection(
+            $"{GetConnectionString(pooler)};Password={PgBouncerServer.AdminPassword};Timeout=60"
+        );
+
+        var login = client.OpenAsync(Token);
+
+        await Eventually.HoldsAsync("the check reports the wait", TimeSpan.FromSeconds(30), async () =>
+            (await check.RunAsync(console, leader, Token)).Findings.Any(finding => finding.Id == "pooler_no_server")
+        );
+        await pooler.Process.KillAsync();
+        await Assert.ThrowsAnyAsync<NpgsqlException>(() => login);
     }
 
     [Fact]

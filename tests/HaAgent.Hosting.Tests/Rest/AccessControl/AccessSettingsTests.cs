@@ -49,12 +49,12 @@ public class AccessSettingsTests
     [InlineData(SecuredApi.Password, 0)]
     public void ReportsAnApiThatNothingProtects_UnlessItListensOnLoopback(string restapi, int warnings)
     {
-        Assert.Equal([.. Enumerable.Repeat("api_open", warnings), "api_no_tls"], FindProblems("0.0.0.0"));
+        Assert.Equal([.. Enumerable.Repeat("api_open", warnings), "tls_off"], FindProblems("0.0.0.0"));
         Assert.Empty(FindProblems("::1"));
 
         IEnumerable<string> FindProblems(string host) =>
             HostChecks
-                .CheckApi(SecuredApi.ParseOptions(restapi) with { ListenHost = host }, new("demo", new("a")))
+                .CheckApi(SecuredApi.ParseOptions(restapi) with { ListenHost = host })
                 .Select(finding => finding.Id);
     }
 

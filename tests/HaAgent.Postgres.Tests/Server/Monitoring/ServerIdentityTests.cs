@@ -1,3 +1,4 @@
+using HaAgent.Features.Health.Server;
 using HaAgent.Model.Server;
 using HaAgent.Shared.Servers;
 using HaAgent.Testing;
@@ -56,6 +57,7 @@ public sealed class ServerIdentityTests
             },
             TestServer.Cancellation
         );
+        Assert.Contains(new DiskChecks(b.Server.Storage).Run(), finding => finding.Id == "data_directory_replaced");
     }
 
     [Fact]
