@@ -185,6 +185,11 @@ fi
 
 if [[ ${3:-} == backup ]]; then
   backups=$(haagentctl backup list --format json | jq length)
-  ((backups > 0)) || haagentctl backup create --force --reason Helm ||
+  ((backups == 0)) || exit 0
+  haagentctl backup create --force --reason Helm ||
     die 'The first backup has failed. If the repository holds an earlier cluster of this name, set another repo1-path.'
+
+  # The cluster works even if, for example, its volume has no room for the test.
+  haagentctl backup verify --force --reason Helm ||
+    echo "Warning: The first restore test has failed. Run 'haagentctl doctor' in a Pod."
 fi

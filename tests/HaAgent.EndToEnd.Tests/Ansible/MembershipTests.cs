@@ -34,6 +34,7 @@ public sealed class MembershipTests : IAsyncDisposable
         await _site.InterruptAsync("deploy", "Start etcd");
         await _site.InterruptAsync("deploy", "Reload the agent");
         await _site.RunAsync("deploy");
+        await _site["node1"].RunAsync("(haagentctl doctor || true) | grep 'can be restored .* restored on'");
         await _site.AssertRefusedAsync(
             "deploy -e haagent_cluster=other -e haagent_ca_certificate= -e haagent_ca_key=",
             "was set up with 'demo'",

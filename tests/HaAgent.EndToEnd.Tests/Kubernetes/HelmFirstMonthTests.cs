@@ -20,6 +20,7 @@ public sealed class HelmFirstMonthTests(KubernetesCluster cluster) : IAsyncDispo
         END
         is_healthy
         eventually ctl doctor
+        ctl doctor | grep 'can be restored  *yes  *restored on'
         [[ $(kubectl get pods --selector team=shop --output name | wc -l) == 3 ]]
         for pod in db-0 db-1 db-2; do kubectl exec $pod -- readlink /var/lib/postgresql/data/pg_wal | grep -e -wal/; done
 

@@ -1,5 +1,5 @@
 ---
-- name: Take the first backup
+- name: Take and test the first backup
   when: haagent_backup | length > 0
   block:
     - name: List the backups
@@ -10,6 +10,13 @@
     - name: Take a full backup, after any running operation
       ansible.builtin.shell: "{{ _haagent_ctl }} operation status --wait; {{ _haagent_ctl }} backup create --force --reason Ansible"
       changed_when: true
+      when: _haagent_backups.stdout | from_json | length == 0
+
+    # doctor judges the result below. A lack of scratch space is only a warning.
+    - name: Test a restore of that backup
+      ansible.builtin.command: "{{ _haagent_ctl }} backup verify --force --reason Ansible"
+      changed_when: true
+      failed_when: false
       when: _haagent_backups.stdout | from_json | length == 0
 
 - name: Fetch the CA certificate for the clients
