@@ -7,7 +7,7 @@ namespace HaAgent.Operations.Steps;
 internal sealed class VerifyStep : StepType
 {
     public override string Describe(string member) =>
-        $"restore into a scratch directory on {member}, recover, and run the check query";
+        $"restore into a scratch directory on {member}, recover, and check the databases";
 
     internal override async Task<StepOutcome?> ExecuteAsync(StepContext step)
     {

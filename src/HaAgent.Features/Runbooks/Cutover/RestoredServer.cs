@@ -33,6 +33,10 @@ internal sealed class RestoredServer(ServerSettings context, BackupTool tool, Pr
         }
     }
 
+    /// <summary>Makes the replay of CREATE TABLESPACE fail. See <see cref="LaterTablespaces"/>.</summary>
+    public static void ForbidLinks(string data) =>
+        File.SetUnixFileMode(GetLinks(data), UnixFileMode.UserRead | UnixFileMode.UserExecute);
+
     /// <summary>Keeps recovery from using the directories and the settings of this member's own server.</summary>
     /// <param name="permitted">The directories into which links may lead.</param>
     public void Isolate(params IEnumerable<string> permitted)
@@ -50,7 +54,7 @@ internal sealed class RestoredServer(ServerSettings context, BackupTool tool, Pr
         // Both this file and the replay of CREATE TABLESPACE would link to the live location, and overwrite its pages.
         // That record can be replayed even if the backup has the tablespace, so no new link is permitted at all.
         File.Delete(Path.Join(server.Data, "tablespace_map"));
-        File.SetUnixFileMode(GetLinks(server.Data), UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        ForbidLinks(server.Data);
         if (PostgresConfFile.GetAutoConfPath(server.Data) is var autoConf && File.Exists(autoConf))
         {
             File.Move(autoConf, Path.Join(server.Data, SavedAutoConf), overwrite: true);
@@ -68,10 +72,10 @@ internal sealed class RestoredServer(ServerSettings context, BackupTool tool, Pr
             ""
         );
         var values = server.GetNeededParameters();
-        values["restore_command"] = tool.GetWalCommand(server.Data)
+        var command = tool.GetWalCommand(server.Data)
             ?? ConfReader.Read(Path.Join(server.Data, SavedAutoConf)).FindEffective("restore_command")?.Value
-            ?? context.FindRestoreCommand()
-            ?? "";
+            ?? context.FindRestoreCommand();
+        values["restore_command"] = string.IsNullOrEmpty(command) ? "" : LaterTablespaces.CommandPrefix + command;
         values["recovery_target_timeline"] = ChooseTimeline(target.Timeline);
         var (name, value) = target switch
         {
@@ -97,12 +101,12 @@ internal sealed class RestoredServer(ServerSettings context, BackupTool tool, Pr
             : null;
 
     /// <param name="missedTarget">The cause and the remedy if the WAL has ended too early.</param>
-    /// <param name="newTablespace">The cause and the remedy if the WAL creates a tablespace.</param>
-    public StepFailedException DescribeExit(string missedTarget, string newTablespace)
+    public StepFailedException DescribeExit(string missedTarget)
     {
         var cause = server.Log switch
         {
-            var log when log.Contains("Tablespace/CREATE", StringComparison.Ordinal) => newTablespace,
+            var log when log.Contains("Tablespace/CREATE", StringComparison.Ordinal) =>
+                "the creation of a tablespace cannot be replayed; choose an earlier target, or a later backup",
             var log when log.Contains("could not restore file", StringComparison.Ordinal) =>
                 "the WAL archive cannot be read; if the file in the log is damaged, only a target before it can be restored",
             var log when log.Contains("recovery ended before", StringComparison.Ordinal) => missedTarget,

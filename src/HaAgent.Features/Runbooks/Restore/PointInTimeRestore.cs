@@ -24,7 +24,8 @@ namespace HaAgent.Features.Runbooks.Restore;
 /// <summary>Recovers a backup next to the data directory, pauses at the target, and installs the result.</summary>
 internal sealed class PointInTimeRestore : ICutoverData
 {
-    private const string SpaceRemedy = "free some space, or choose another member with --member";
+    private const string SpaceRemedy =
+        "free some space, choose another member with --member, or create the cluster again, which needs no second copy: docs/operate/restore.md#create-the-cluster-again-from-a-backup";
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly ServerStorage _context;
@@ -82,6 +83,7 @@ internal sealed class PointInTimeRestore : ICutoverData
         }
 
         TimelinePlaceholders.SkipTo(_server.Data, control.Checkpoint.Timeline, unused);
+        new LaterTablespaces(_context, _server).RestoreSegments();
         string? warning;
         await using (var session = await _server.ConnectAsync(Database, cancellationToken))
         {
@@ -384,16 +386,22 @@ internal sealed class PointInTimeRestore : ICutoverData
         }
     }
 
-    /// <summary>This member's location of a tablespace may differ from that of the member that was backed up.</summary>
     private async Task<Dictionary<string, string>> LocateTablespacesAsync(
         BackupInfo backup,
         CancellationToken cancellationToken
     ) =>
         (await _tool.ListTablespacesAsync(backup, cancellationToken)).ToDictionary(
             entry => entry.Key,
-            entry =>
-                new FileInfo(Path.Join(_context.DataDirectory, "pg_tblspc", entry.Key)).LinkTarget?.TrimEnd('/')
-                ?? entry.Value
+            entry => LocateTablespace(entry.Key, entry.Value)
+        );
+
+    /// <summary>This member's location of a tablespace may differ from that of the member that was backed up.</summary>
+    private string LocateTablespace(string oid, string original) =>
+        new FileInfo(Path.Join(_context.DataDirectory, "pg_tblspc", oid)).LinkTarget?.TrimEnd('/') ?? original;
+
+    private bool TryRedirectTablespace() =>
+        new LaterTablespaces(_context, _server).TryRedirect(
+            (oid, original) => _exchange.CreateDirectoryFor(LocateTablespace(oid, original), "new")
         );
 
     /// <returns>Whether the server has paused at the target.</returns>
@@ -421,7 +429,7 @@ internal sealed class PointInTimeRestore : ICutoverData
                 DiskSpace.Require(bytes: 0, SpaceRemedy, _server.Data);
                 await Task.Delay(PollInterval, _context.Clock, cancellationToken);
             }
-        } while (await RaiseLimitsAsync(values, cancellationToken));
+        } while (TryRedirectTablespace() || await RaiseLimitsAsync(values, cancellationToken));
         return false;
     }
 
@@ -471,7 +479,7 @@ internal sealed class PointInTimeRestore : ICutoverData
             ? $", and its last commit is from {_target.Format(at)}"
             : "";
         var databases = new RestoredDatabases(_server, session, cancellationToken);
-        var defects = await databases.FindDefectsAsync();
+        var defects = await databases.FindDefectsAsync(includeDropped: true);
         if (lastCommit > _target.Time)
         {
             defects.Add("the backup has ended after the target, so the data has later commits");
@@ -566,7 +574,6 @@ internal sealed class PointInTimeRestore : ICutoverData
         _restored.DescribeExit(
             _target.Name is not null
                 ? "the restore point was not found; check its name, --timeline and the WAL archive"
-                : "the WAL archive ends or has a gap before the target; check the target, or use --to-end",
-            "a tablespace was created between the backup and the target; choose an earlier target, or see docs/operate/restore.md#create-the-cluster-again-from-a-backup"
+                : "the WAL archive ends or has a gap before the target; check the target, or use --to-end"
         );
 }

@@ -23,20 +23,27 @@ internal sealed class RestoredDatabases(PrivateServer server, SqlSession session
         """;
 
     /// <summary>Returns a clause for each database that cannot be used, and each tablespace without files.</summary>
-    /// <remarks>Recovery leaves them so if it stops inside DROP DATABASE or DROP TABLESPACE.</remarks>
-    public async Task<List<string>> FindDefectsAsync()
+    /// <remarks>
+    /// Recovery leaves them so if it stops inside DROP DATABASE or DROP TABLESPACE. So does pgBackRest with the options
+    /// <c>db-include</c>, <c>db-exclude</c> and <c>exclude</c>.
+    /// </remarks>
+    /// <param name="includeDropped">Whether a database counts that DROP DATABASE has marked as invalid.</param>
+    public async Task<List<string>> FindDefectsAsync(bool includeDropped)
     {
-        const string Databases = $"SELECT datname::text FROM pg_database WHERE datallowconn EXCEPT {WithLockedCatalog}";
+        var query = $"""
+            SELECT datname::text, datallowconn AND datname NOT IN ({WithLockedCatalog}), oid::text, dattablespace::text
+              FROM pg_database WHERE datconnlimit <> -2 OR {includeDropped} ORDER BY 1
+            """;
         var defects = new List<string>();
-        foreach (var database in await session.QueryAsync(Databases))
+        foreach (var row in await session.QueryAsync(query))
         {
-            try
+            var defect = IsZeroed(database: $"{row[2]}", tablespace: $"{row[3]}")
+                ? "pgBackRest has restored it as zeros; remove db-include and db-exclude from its configuration"
+                : null;
+            defect ??= row[1] is true ? await FindDefectAsync($"{row[0]}") : null;
+            if (defect is not null)
             {
-                await using var login = await server.ConnectAsync($"{database[0]}", cancellationToken);
-            }
-            catch (PostgresException e)
-            {
-                defects.Add($"the database {database[0]} is unusable at this target ({e.MessageText})");
+                defects.Add($"the database {row[0]} is unusable at this target ({defect})");
             }
         }
 
@@ -161,6 +168,34 @@ internal sealed class RestoredDatabases(PrivateServer server, SqlSession session
         }
 
         UnixFileSystem.FsyncDirectory(directory);
+    }
+
+    /// <summary>Needs no login, which a database may not allow. The file that it reads begins with a constant.</summary>
+    private bool IsZeroed(string database, string tablespace)
+    {
+        var link = Path.Join(server.Data, "pg_tblspc", tablespace);
+        var parents = Directory.Exists(link) ? Directory.GetDirectories(link) : [Path.Join(server.Data, "base")];
+        return parents
+            .Select(parent => Path.Join(parent, database, "pg_filenode.map"))
+            .Any(map => File.Exists(map) && File.ReadAllBytes(map) is [0, 0, 0, 0, ..]);
+    }
+
+    /// <summary>Logs in, and checks that each relation has its file. That takes no lock on the relations.</summary>
+    private async Task<string?> FindDefectAsync(string database)
+    {
+        const string WithoutFile = """
+            SELECT relname::text FROM pg_class, pg_relation_filepath(oid) AS path
+             WHERE relpersistence = 'p' AND path IS NOT NULL AND (pg_stat_file(path, true)).size IS NULL LIMIT 1
+            """;
+        try
+        {
+            await using var login = await server.ConnectAsync(database, cancellationToken);
+            return await login.QueryAsync(WithoutFile) is [var row] ? $"the file of {row[0]} is missing" : null;
+        }
+        catch (PostgresException e)
+        {
+            return e.MessageText;
+        }
     }
 
     private async Task<List<(string Name, string Link)>> ListTablespacesAsync()

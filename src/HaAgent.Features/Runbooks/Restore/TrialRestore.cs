@@ -14,7 +14,7 @@ using Npgsql;
 
 namespace HaAgent.Features.Runbooks.Restore;
 
-/// <summary>Restores the latest backup into a scratch directory, recovers it, and runs the check query.</summary>
+/// <summary>Restores the latest backup into a scratch directory, recovers it, and checks every database.</summary>
 /// <remarks>A failure is a <see cref="StepFailedException"/>.</remarks>
 public sealed class TrialRestore
 {
@@ -72,6 +72,7 @@ public sealed class TrialRestore
             RequireTrustedParent(); // Another user may have created a missing parent first.
             UnixFileSystem.CreatePrivateDirectories(_server.Data);
             await RestoreAndRecoverAsync(latest, restorePoint, cancellationToken);
+            await CheckDatabasesAsync(cancellationToken);
             await RunQueryAsync(cancellationToken);
             return new() { NotChecked = $"backups other than {latest.Label}" };
         }
@@ -142,20 +143,51 @@ public sealed class TrialRestore
         // The WAL may be from a time with a higher limit.
         values["max_prepared_transactions"] =
             $"{Math.Max(500, ValueParsers.ParseInteger(values["max_prepared_transactions"]) ?? 0)}";
+        var tablespaces = new LaterTablespaces(_context, _server);
+        while (!await TryRecoverAsync(values, cancellationToken))
+        {
+            if (!tablespaces.TryRedirect((oid, _) => Path.Join(_root, oid)))
+            {
+                throw restored.DescribeExit($"the WAL archive has a gap; {Remedy}");
+            }
+        }
+    }
+
+    /// <returns>False if the server has exited.</returns>
+    private async Task<bool> TryRecoverAsync(Dictionary<string, string> values, CancellationToken cancellationToken)
+    {
         _server.Configure(values);
         await _server.StartAsync(binDirectory: null, cancellationToken);
-        while (_server.PidFile is var file && file is not { Status: PostmasterStatus.Ready })
+        while (_server.PidFile is { } file)
         {
-            if (file is null)
+            if (file.Status == PostmasterStatus.Ready)
             {
-                throw restored.DescribeExit(
-                    $"the WAL archive has a gap; {Remedy}",
-                    "a tablespace is newer than the last backup; run haagentctl backup create"
-                );
+                return true;
             }
 
             DiskSpace.Require(bytes: 0, SpaceRemedy, _root);
             await Task.Delay(PollInterval, _context.Clock, cancellationToken);
+        }
+
+        return false;
+    }
+
+    private async Task CheckDatabasesAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using var session = await _server.ConnectAsync(_context.Configuration.Database, cancellationToken);
+
+            // The cluster itself may have a database whose DROP DATABASE was interrupted.
+            var databases = new RestoredDatabases(_server, session, cancellationToken);
+            if (StepOutcome.Join(await databases.FindDefectsAsync(includeDropped: false)) is { } defects)
+            {
+                throw new StepFailedException(PrintableText.Excerpt(defects, 500));
+            }
+        }
+        catch (NpgsqlException e)
+        {
+            throw new StepFailedException("the restored databases cannot be checked", SqlErrors.Describe(e));
         }
     }
 

@@ -20,8 +20,10 @@ internal sealed record WalRecord(Lsn Position, Lsn Previous, Lsn End, bool IsSwi
 internal sealed class WalRecordReader(WalPageReader wal)
 {
     private const int RecordHeaderSize = 24;
+    private const int InfoOffset = 16;
     private const int ChecksumOffset = 20;
     private const byte XlogResourceManager = 0;
+    private const byte XlogNoOp = 0x20;
     private const byte XlogSwitch = 0x40;
     private const byte XlogCheckpointShutdown = 0;
 
@@ -136,6 +138,31 @@ internal sealed class WalRecordReader(WalPageReader wal)
         return null;
     }
 
+    /// <summary>
+    /// Returns the end of a header that turns the record at an LSN into <c>XLOG_NOOP</c>, and where to write it. Returns
+    /// null if the record is incomplete or invalid.
+    /// </summary>
+    public (ulong Lsn, byte[] Bytes)? GetNoOpChange(Lsn position)
+    {
+        if (Read(position) is not { Position.Value: var start } || GetPage(start) is not { } page)
+        {
+            return null;
+        }
+
+        var length = BinaryPrimitives.ReadUInt32LittleEndian(page.SliceFrom(start));
+        var record = ReadBytes(page, start, length)!.Value.Record;
+        record[InfoOffset] = XlogNoOp;
+        record[InfoOffset + 1] = XlogResourceManager;
+        BinaryPrimitives.WriteUInt32LittleEndian(record.AsSpan(ChecksumOffset), ComputeChecksum(record));
+
+        // The changed bytes are one aligned group of eight, so they are all on this page or all on the next.
+        var lsn = start + InfoOffset;
+        return (
+            lsn < page.End ? lsn : GetPage(page.End)!.DataStart + lsn - page.End,
+            record[InfoOffset..RecordHeaderSize]
+        );
+    }
+
     /// <summary>Returns the bytes of a record and the LSN after them, or null if a page of it is missing.</summary>
     private (byte[] Record, ulong End)? ReadBytes(WalPage page, ulong position, uint length)
     {
@@ -194,11 +221,11 @@ internal sealed class WalRecordReader(WalPageReader wal)
         return postgresEpoch + TimeSpan.FromMicroseconds(microseconds);
     }
 
-    private static bool HasValidChecksum(ReadOnlySpan<byte> record)
-    {
-        var crc = UpdateChecksum(UpdateChecksum(uint.MaxValue, record[RecordHeaderSize..]), record[..ChecksumOffset]);
-        return ~crc == BinaryPrimitives.ReadUInt32LittleEndian(record[ChecksumOffset..]);
-    }
+    private static bool HasValidChecksum(ReadOnlySpan<byte> record) =>
+        ComputeChecksum(record) == BinaryPrimitives.ReadUInt32LittleEndian(record[ChecksumOffset..]);
+
+    private static uint ComputeChecksum(ReadOnlySpan<byte> record) =>
+        ~UpdateChecksum(UpdateChecksum(uint.MaxValue, record[RecordHeaderSize..]), record[..ChecksumOffset]);
 
     private static uint UpdateChecksum(uint crc, ReadOnlySpan<byte> bytes)
     {

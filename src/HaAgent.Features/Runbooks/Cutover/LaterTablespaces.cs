@@ -1,0 +1,137 @@
+using System.Buffers.Binary;
+using System.Text.RegularExpressions;
+using HaAgent.Model.Values;
+using HaAgent.Platform.FileSystem;
+using HaAgent.Postgres.Provisioning.Directories;
+using HaAgent.Postgres.Server.Control;
+using HaAgent.Postgres.Server.Monitoring;
+using HaAgent.Postgres.Wal.Files;
+
+namespace HaAgent.Features.Runbooks.Cutover;
+
+/// <summary>Lets a recovery pass <c>CREATE TABLESPACE</c> without using the location that the WAL names.</summary>
+/// <remarks>
+/// The member's own server may use that location, and PostgreSQL cannot redirect it. An isolated recovery therefore
+/// fails at the record. The agent then creates the link itself, and the next attempt reads a private copy of the
+/// segment, in which the record does nothing.
+/// </remarks>
+internal sealed partial class LaterTablespaces(ServerSettings context, PrivateServer server)
+{
+    /// <summary>Precedes a <c>restore_command</c>, which runs in the data directory.</summary>
+    public const string CommandPrefix = $"test -f {CopiesName}/%f && exec cp {CopiesName}/%f %p; ";
+
+    private const string CopiesName = "pgsql_tmp.haagent-wal";
+    private const string OriginalSuffix = ".original";
+    private const int CatalogVersionOffset = 12;
+
+    private string Copies => Path.Join(server.Data, CopiesName);
+
+    private string Wal => Path.Join(server.Data, "pg_wal");
+
+    /// <summary>Prepares the next attempt if the server has exited at the creation of a tablespace.</summary>
+    /// <param name="place">Returns a private directory for a tablespace's OID and its location in the WAL.</param>
+    /// <returns>Whether another attempt will get further.</returns>
+    public bool TryRedirect(Func<string, string, string> place)
+    {
+        var failure = FailedCreation().Match(server.Log);
+        if (!Lsn.TryParse(failure.Groups["lsn"].Value, out var position) || !TryDisableRecord(position))
+        {
+            return false;
+        }
+
+        var oid = failure.Groups["oid"].Value;
+        var location = failure.Groups["location"].Value;
+        RemoveLeftover(location);
+
+        // The backup already has the tablespace if that was created while the backup began.
+        var link = Path.Join(server.Data, "pg_tblspc", oid);
+        if (!Path.Exists(link))
+        {
+            RestoredServer.PermitLinks(server.Data);
+            File.CreateSymbolicLink(link, Directory.CreateDirectory(place(oid, location)).FullName);
+            RestoredServer.ForbidLinks(server.Data);
+        }
+
+        UnixFileSystem.CreatePrivateDirectories(Path.Join(link, GetVersionDirectory()));
+        return true;
+    }
+
+    /// <summary>
+    /// Puts the original segments back. Call it before a promotion, which copies the last segment to the new timeline,
+    /// and so into the archive.
+    /// </summary>
+    public void RestoreSegments()
+    {
+        foreach (var original in Directory.Exists(Copies) ? Directory.GetFiles(Copies, $"*{OriginalSuffix}") : [])
+        {
+            var name = Path.GetFileNameWithoutExtension(original);
+            File.Delete(Path.Join(Copies, name));
+            if (File.Exists(Path.Join(Wal, name)))
+            {
+                File.Move(original, Path.Join(Wal, name), overwrite: true);
+            }
+        }
+
+        UnixFileSystem.DeleteDirectoryIfExists(Copies);
+    }
+
+    private bool TryDisableRecord(Lsn position)
+    {
+        // The server may have read ahead, into a segment of a later timeline.
+        var wal = WalPageReader.FindLast(Wal, systemIdentifier: null);
+        while (wal is { Timeline.Value: > 1 } && !File.Exists(wal.GetSegmentPath(position.Value)))
+        {
+            wal = wal with { Timeline = new(wal.Timeline.Value - 1) };
+        }
+
+        if (wal is null || new WalRecordReader(wal).GetNoOpChange(position) is not { } change)
+        {
+            return false;
+        }
+
+        var copies = wal with { WalDirectory = Directory.CreateDirectory(Copies).FullName };
+        var copy = copies.GetSegmentPath(change.Lsn);
+        if (!File.Exists(copy))
+        {
+            File.Copy(wal.GetSegmentPath(change.Lsn), copy + OriginalSuffix, overwrite: true);
+            File.Copy(wal.GetSegmentPath(change.Lsn), copy);
+        }
+
+        if (copies.ReadBytes(change.Lsn, change.Bytes.Length).AsSpan().SequenceEqual(change.Bytes))
+        {
+            return false; // The server has not used the copy, so another attempt would fail too.
+        }
+
+        using var file = File.OpenHandle(copy, access: FileAccess.Write);
+        RandomAccess.Write(file, change.Bytes, (long)(change.Lsn % wal.Size));
+        return true;
+    }
+
+    /// <summary>The failed attempt has created an empty directory, which would block a new tablespace there.</summary>
+    private void RemoveLeftover(string location)
+    {
+        var leftover = new DirectoryInfo(Path.Join(location, GetVersionDirectory()));
+        var isInUse = LinkedDirectory
+            .FindAll(context.DataDirectory)
+            .Any(linked => UnixFileSystem.GetRealPath(linked.Target) == UnixFileSystem.GetRealPath(location));
+        var isNew = leftover.Exists && leftover.LastWriteTimeUtc >= File.GetLastWriteTimeUtc(server.ConfigFile);
+        if (isNew && !isInUse && leftover.GetFileSystemInfos() is [])
+        {
+            leftover.Delete();
+        }
+    }
+
+    /// <summary>Returns the name of the directory that this server has in each tablespace.</summary>
+    private string GetVersionDirectory()
+    {
+        var control = File.ReadAllBytes(Path.Join(server.Data, PgControlFile.RelativePath));
+        var catalogVersion = BinaryPrimitives.ReadUInt32LittleEndian(control.AsSpan(CatalogVersionOffset));
+        return $"{LinkedDirectory.GetTablespacePrefix(server.Data)}{catalogVersion}";
+    }
+
+    [GeneratedRegex(
+        @"CONTEXT:  WAL redo at (?<lsn>\S+) for Tablespace/CREATE: (?<oid>\d+) ""(?<location>/.*)""",
+        RegexOptions.ExplicitCapture
+    )]
+    private static partial Regex FailedCreation();
+}
