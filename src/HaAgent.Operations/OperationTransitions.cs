@@ -169,36 +169,32 @@ public static class OperationTransitions
         }
 
         var error = operation.Failure?.Error;
-        if (operation.Failure is { IsRestoreFailure: true })
+        if (operation.Request.Kind == OperationKind.Backup)
         {
-            record = record with { RestoreFailedAt = record.RestoreFailedAt ?? operation.StartedAt };
-        }
-        else if (operation is { Request.Kind: OperationKind.Verify, State: OperationState.Succeeded })
-        {
-            record = record with { RestoreFailedAt = null };
+            return record with { BackupError = error, HasSucceeded = error is null ? true : record.HasSucceeded };
         }
 
-        // A lack of scratch space proves nothing about the backups, and a repository's defects have their own findings.
-        var isScheduledTest = operation is { Request.Kind: OperationKind.Verify, Schedule: not null };
-        if (isScheduledTest && operation.Finished is [])
+        return operation.Failure switch
         {
-            return record with { VerifyObstacle = error };
-        }
-
-        var hasSucceeded = error is null ? true : record.HasSucceeded;
-        var verifiedAt = error is null ? operation.StartedAt : record.VerifiedAt;
-        return operation.Request.Kind == OperationKind.Backup
-            ? record with
+            null => record with
             {
-                BackupError = error,
-                HasSucceeded = hasSucceeded,
-            }
-            : record with
+                VerifiedAt = operation.StartedAt,
+                Tested = operation.GetOutcome(StepAction.Verify)?.Tested,
+                RestoreFailedAt = null,
+                VerifyError = null,
+                VerifyObstacle = null,
+            },
+            { NeedsInspection: true } => record with { VerifyError = error, VerifyObstacle = null },
+            { IsRestoreFailure: true } => record with
             {
+                RestoreFailedAt = record.RestoreFailedAt ?? operation.StartedAt,
                 VerifyError = error,
                 VerifyObstacle = null,
-                VerifiedAt = verifiedAt,
-            };
+            },
+
+            // A lack of scratch space, for example, proves nothing about the backups.
+            _ => record with { VerifyObstacle = error },
+        };
     }
 
     /// <summary>The recovery may have taken hours, and the cluster can still serve, so the operator decides.</summary>

@@ -1,5 +1,6 @@
 using HaAgent.Features.Health.Scheduling;
 using HaAgent.Features.Runbooks.Backup;
+using HaAgent.Features.Runbooks.Restore;
 using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Rest.Endpoints;
 using HaAgent.Hosting.Rest.Metrics;
@@ -36,6 +37,13 @@ internal sealed class OperationFeature : IAgentFeature
             Question.Restore,
             CheckSchedule.Rare,
             provider.GetRequiredService<ExpiryCheck>().RunAsync
+        ));
+        services.AddSingleton<RestoreRoomCheck>();
+        services.AddSingleton(provider => new NodeCheck(
+            "the room for a restore",
+            Question.Restore,
+            CheckSchedule.Rare,
+            provider.GetRequiredService<RestoreRoomCheck>().RunAsync
         ));
         services.AddSingleton<FeatureMetrics>(provider => provider.GetRequiredService<BackupCheck>().WriteMetrics);
     }

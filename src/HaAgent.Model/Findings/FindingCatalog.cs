@@ -107,10 +107,10 @@ public static class FindingCatalog
     public static readonly FindingKind BackupMissing = Add("backup_missing", Restore, Setup | Shared | Decisive);
     public static readonly FindingKind ArchiveGap = Add("archive_gap", Restore, Shared);
     public static readonly FindingKind BackupFailed = Add("backup_failed", Restore, Shared);
-    public static readonly FindingKind BackupOld = Add("backup_old", Restore, Shared);
     public static readonly FindingKind RestoreTestFailed = Add("restore_test_failed", Restore, Shared);
-    public static readonly FindingKind RestoreTestOld = Add("restore_test_old", Restore, Shared);
     public static readonly FindingKind BackupUnusable = Add("backup_unusable", Restore, Shared);
+    public static readonly FindingKind RepositoryUnreadable = Add("repository_unreadable", Restore);
+    public static readonly FindingKind RestoreNoRoom = Add("restore_no_room", Restore, Setup);
 
     // The expiry of backups.
     public static readonly FindingKind RepositoryFull = Add("repository_full", Restore, Shared);

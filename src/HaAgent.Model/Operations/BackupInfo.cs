@@ -35,9 +35,6 @@ public sealed record BackupInfo(
 /// <param name="WrittenBytes">The size of the files that this backup has added to the repository.</param>
 public sealed record StoredBackup(RepositoryPath Parent, string[] References, long WrittenBytes, bool HasPageErrors)
 {
-    /// <summary>The size including the files of earlier backups; null for a block incremental backup.</summary>
-    public long? TotalBytes { get; init; }
-
     public Lsn StartLsn { get; init; }
 
     /// <summary>The first WAL segment that the backup needs; null if the server was stopped.</summary>

@@ -29,7 +29,10 @@ public sealed record BackupRecord(
     string? BackupError = null
 ) : VersionedRecord
 {
-    /// <summary>Why the last scheduled restore test could not begin, without secrets; otherwise null.</summary>
+    /// <summary>What the test of <see cref="VerifiedAt"/> has restored.</summary>
+    public TestedBackup? Tested { get; init; }
+
+    /// <summary>Why the last restore test could not run, without secrets; otherwise null.</summary>
     public string? VerifyObstacle { get; init; }
 
     /// <summary>The start of the first test since the last success that has failed to restore or recover.</summary>
@@ -39,6 +42,21 @@ public sealed record BackupRecord(
     public bool? HasSucceeded { get; init; }
 
     public override bool IsSupported() => base.IsSupported() && Last?.Slot != OperationSlot.Runbook;
+}
+
+/// <summary>The backup that a restore test has restored.</summary>
+/// <param name="FinishedAt">The end of the backup. A label is unique only within its repository.</param>
+/// <param name="Generation">The <see cref="ClusterGeneration.Number"/> of the cluster's data; 0 for the first.</param>
+/// <param name="Lsn">The end of the WAL that the test has replayed.</param>
+public sealed record TestedBackup(
+    string Label,
+    DateTimeOffset FinishedAt,
+    string SystemIdentifier,
+    long Generation,
+    ulong Lsn
+) : ExtensibleRecord
+{
+    public bool Matches(BackupInfo backup) => backup.Label == Label && backup.FinishedAt == FinishedAt;
 }
 
 [JsonSourceGenerationOptions(

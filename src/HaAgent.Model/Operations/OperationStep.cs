@@ -98,6 +98,9 @@ public sealed record StepOutcome(
     /// <summary>The cluster's timeline when <c>restore --to-end</c> began to recover; null for other targets.</summary>
     public uint? EndTimeline { get; init; }
 
+    /// <summary>What a successful restore test has restored.</summary>
+    public TestedBackup? Tested { get; init; }
+
     /// <summary>The keys for the data that the step has stopped or created.</summary>
     public GenerationKeys? Keys { get; init; }
 

@@ -28,7 +28,7 @@ public class BackupTests : DoctorTestBase
         await RunAsync(Verify);
         Assert.Equal("yes", (await WaitForOnlyProblemsAsync()).GetAnswer("restore"));
         Assert.Matches(
-            "a restore test last worked .* ago; not checked: ",
+            @"restored on .* UTC from backup \S+F; no gap in the archive since",
             (await Cluster.Ctl.RunAsync(["doctor"])).Out
         );
         await RunAsync("backup list", expected: "| complete |");
@@ -89,7 +89,7 @@ public class BackupTests : DoctorTestBase
         );
         await node.QueryAsync($"CREATE TABLESPACE space LOCATION '{location}'");
         await node.QueryAsync("CREATE TABLE t TABLESPACE space AS SELECT true");
-        await RunAsync(Verify, exitCode: 1, "a tablespace is newer than the last backup");
+        await RunAsync(Verify);
         await RunAsync("backup create --type diff --force");
         await RunAsync("backup list", expected: "| diff |");
         await RunAsync(Verify);
@@ -116,7 +116,7 @@ public class BackupTests : DoctorTestBase
             (await Cluster.ReadDcsKeyAsync("haagent/backup"))!.Value.Contains("scratch_dir", StringComparison.Ordinal)
         );
 
-        await WaitForProblemsAsync("restore_test_old .*could not begin");
+        await WaitForProblemsAsync("restore_test_failed .*could not run");
         await RunAsync("edit-config --force -s haagent.backup_schedule=null");
         await WaitForOnlyProblemsAsync();
     }

@@ -62,6 +62,35 @@ public class RestoreResultTests : OperationsTestBase
     }
 
     [Fact]
+    public async Task InstallsALaterTablespace_AndArchivesItsCreation()
+    {
+        const string Location = "SELECT pg_tablespace_location(oid) FROM pg_tablespace WHERE spcname = 'later'";
+        var node = await StartWithBackupAsync();
+        var location = Path.Join(Cluster.RootDirectory, "later");
+        ServiceUser.CreateDirectory(
+            location,
+            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
+        );
+        await node.QueryAsync($"CREATE TABLESPACE later LOCATION '{location}'");
+        await node.QueryAsync("CREATE TABLE late TABLESPACE later AS SELECT 1 AS n");
+        await node.QueryAsync(RestorePoint);
+        await node.QueryAsync("INSERT INTO late VALUES (2)");
+
+        await RunAsync(Restore);
+
+        Assert.Equal("1", await node.QueryAsync("SELECT sum(n) FROM late"));
+        Assert.Equal(location, await node.QueryAsync(Location));
+
+        // The first segment of the new timeline begins with a copy of the old WAL, which must have the real record.
+        var first = (await Cluster.Ctl.RunAsync(["backup", "list", "--format", "tsv"])).Out.Split('\n')[1].Split('\t')[
+            0
+        ];
+        await node.QueryAsync("SELECT pg_create_restore_point('again')::text");
+        await RunAsync($"restore --to-name again --backup {first} --force");
+        Assert.Equal(location, await node.QueryAsync(Location));
+    }
+
+    [Fact]
     public async Task DisablesSubscriptions_WithoutCallingTheFunctionsOfAUser()
     {
         var node = await StartWithBackupAsync();

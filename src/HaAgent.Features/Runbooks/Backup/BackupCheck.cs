@@ -19,6 +19,9 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
     /// <summary>To limit the requests, a slow judgment is repeated only after this multiple of its duration.</summary>
     private const int SlowIntervalFactor = 20;
 
+    /// <summary>A longer interval would let the listing become stale between two rounds.</summary>
+    private static readonly TimeSpan MaxSlowInterval = TimeSpan.FromMinutes(5);
+
     private volatile BackupInfo? _latest;
 
     /// <summary>A judgment that has exceeded <see cref="MaxWait"/>. While it is set, no other one starts.</summary>
@@ -29,46 +32,37 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
 
     public async Task<CheckResult> RunAsync(CheckContext check)
     {
-        var tool = new BackupTool(postgres, check.Options.Local.Root)
+        var cluster = check.Status.LastCluster;
+        var tool = new BackupTool(postgres, check.Options.Local.Root) { Records = cluster?.Operations };
+        if (cluster is null || !check.IsLeader)
         {
-            Records = check.Status.LastCluster?.Operations,
-        };
-        if (!check.IsLeader || !tool.CanList)
+            _latest = null;
+            return new(await CheckReplicaAsync(tool, check), MemberReadings.None);
+        }
+
+        if (!tool.CanList)
         {
             _latest = null;
             var gap = NotObserved.NotConfigured(
                 "the agent does not manage the backups, so it runs no restore test",
-                "Test a restore with your backup tool, or configure pgBackRest or haagent.backup.list_command."
+                "Test a restore with your backup tool, or configure pgBackRest."
             );
-            return check.IsLeader ? Report([], gap) : new(await CheckReplicaAsync(tool, check), MemberReadings.None);
+            return Report([], gap);
         }
 
+        var test = new RestoreTestStatus(
+            cluster,
+            BackupScheduleSchema.Verify.ReadOrDefault(settings.Dynamic),
+            BackupSchema.MaxAge.Read(check.Options.Local.Root),
+            check.Commands
+        );
         try
         {
-            var verdicts = await JudgeAsync(tool);
-            _latest = verdicts.Find(verdict => verdict.Defect is null)?.Backup;
-            var findings = RepositoryFindings.Describe(verdicts, check.Commands).ToList();
-            var records = check.Status.LastCluster?.Operations;
-            Finding?[] ages =
-            [
-                JudgeTest(records, check),
-                _latest is { } latest ? JudgeAge(latest.FinishedAt, check) : null,
-            ];
-            return Report(findings.Concat(ages.OfType<Finding>()), ReadTest(records, check));
+            return await CheckLeaderAsync(tool, test, check);
         }
         catch (StepFailedException e)
         {
-            const string Cause = "the backup repository cannot be read";
-            var finding = FindingCatalog.BackupMissing.Warning(
-                Cause,
-                e.Message,
-                "Check the backup tool.",
-                check.Commands.ListBackups()
-            );
-            return Report(
-                [finding.WithDetail(e.Outcome.Detail)],
-                NotObserved.Failed(Cause, "Check the backup tool.", finding.Command)
-            );
+            return Report([RepositoryFindings.DescribeUnreadable(e.Outcome)], ReportUnreadable(check));
         }
     }
 
@@ -93,79 +87,99 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
     private static CheckResult Report(IEnumerable<Finding> findings, SourceReading test) =>
         new(findings, new() { RestoreTest = test });
 
-    private SourceReading ReadTest(OperationRecords? records, CheckContext check)
-    {
-        if (records?.VerifiedAt is not { } time)
-        {
-            return NotObserved.NotConfigured("no restore test has passed", "Run one.", check.Commands.VerifyBackup());
-        }
-
-        var age = TimeSpan.FromTicks(Math.Max(0, (clock.GetUtcNow() - time).Ticks));
-        return Observation.Create("a restore test passed", age, BackupSchema.MaxAge.Read(check.Options.Local.Root));
-    }
+    private static NotObserved ReportUnreadable(CheckContext check) =>
+        NotObserved.Failed(
+            "the backup repository cannot be read",
+            "Repair the leader's access to it.",
+            check.Commands.ListBackups()
+        );
 
     /// <summary>A replica needs the repository for a restore, and for its archive after a promotion.</summary>
     private static async Task<Finding[]> CheckReplicaAsync(BackupTool tool, CheckContext check)
     {
-        if (check.Status.Settings.Tags.NoFailover || !tool.UsesPgBackRest || !tool.HasHadBackup)
+        if (check.Status.Settings.Tags.NoFailover || !tool.UsesPgBackRest)
         {
             return [];
         }
 
         try
         {
-            return await tool.IsStanzaMissingAsync(CancellationToken.None) ? [Report(evidence: null)] : [];
+            var isMissing =
+                await tool.ListAsync(CancellationToken.None) is []
+                && tool.HasHadBackup
+                && await tool.IsStanzaMissingAsync(CancellationToken.None);
+            return isMissing ? [RepositoryFindings.DescribeUnreadable(new("the cluster's stanza is missing"))] : [];
         }
         catch (StepFailedException e)
         {
-            return [Report(e.Message)];
+            return [RepositoryFindings.DescribeUnreadable(e.Outcome)];
         }
-
-        static Finding Report(string? evidence) =>
-            FindingCatalog.BackupUnusable.Warning(
-                "the member does not see the cluster's backups",
-                evidence,
-                "Mount the repository on this host, or correct its pgBackRest configuration.",
-                command: null
-            );
     }
 
-    private async Task<List<BackupVerdict>> JudgeAsync(BackupTool tool)
+    private async Task<CheckResult> CheckLeaderAsync(BackupTool tool, RestoreTestStatus test, CheckContext check)
     {
-        var (now, timeout) = (clock.GetUtcNow(), Task.Delay(MaxWait, clock));
+        var now = clock.GetUtcNow();
+        var timeout = Task.Delay(MaxWait, clock);
         var backups = await tool.ListAsync(CancellationToken.None);
-        if (backups is not [.., var last])
+        var judgment = await JudgeAsync(tool, backups, test.Test, now, timeout);
+        var repository = judgment is null ? null : await judgment.Verdict;
+        _latest = repository is null
+            ? backups.LastOrDefault()
+            : repository.Latest.Find(verdict => verdict.Defect is null)?.Backup;
+        Finding?[] overdue = [test.FindProblem(now), JudgeAge(now - _latest?.FinishedAt, check)];
+        var findings = overdue.OfType<Finding>().ToList();
+        if (judgment is null || repository is null)
         {
-            return [];
+            var hangs = now - _slow?.StartedAt > RestoreTestStatus.MaxListingAge;
+            const string Reason = "the backups and the WAL archive are still being listed";
+            return Report(findings, new NotObserved(Reason, "Ask again later.", Command: null, IsAlarm: hangs));
         }
 
+        findings.AddRange(RepositoryFindings.Describe(repository, tool.HasHadBackup, check.Commands));
+        if (repository.Failure is not null)
+        {
+            return Report(findings, ReportUnreadable(check));
+        }
+
+        var inStandbyCluster = NotObserved.NotConfigured(
+            "no restore test runs in a standby cluster",
+            "Ask the cluster that it replicates from."
+        );
+        var reading = test.Read(repository.Tested, listingAge: now - judgment.StartedAt, now);
+        return Report(findings, check.Status.Settings.Standby is null ? reading : inStandbyCluster);
+    }
+
+    /// <returns>The last judgment of these backups that has ended; null if there is none.</returns>
+    private async Task<Judgment?> JudgeAsync(
+        BackupTool tool,
+        BackupInfo[] backups,
+        TestedBackup? tested,
+        DateTimeOffset now,
+        Task timeout
+    )
+    {
+        var subject = $"{tested?.Label}: {string.Join(' ', backups.Select(backup => backup.Label))}";
         if (_slow is { Duration.IsCompleted: true } slow)
         {
-            var isRecent = now - slow.StartedAt < await slow.Duration * SlowIntervalFactor;
+            var age = now - slow.StartedAt;
+            var isRecent = age < await slow.Duration * SlowIntervalFactor && age < MaxSlowInterval;
             _finished = slow;
-            _slow = slow.LastLabel == last.Label && isRecent ? slow : null;
+            _slow = slow.Subject == subject && isRecent ? slow : null;
         }
 
         if (_slow is null)
         {
-            var verdicts = tool.JudgeLatestAsync(backups, CancellationToken.None);
-            var started = new Judgment(last.Label, now, verdicts, MeasureAsync(verdicts));
-            if (await Task.WhenAny(started.Verdicts, timeout) != timeout)
+            var verdict = tool.JudgeRepositoryAsync(backups, tested, CancellationToken.None);
+            var started = new Judgment(subject, now, verdict, MeasureAsync(verdict));
+            if (await Task.WhenAny(verdict, timeout) != timeout)
             {
-                _finished = started;
-                return await started.Verdicts;
+                return _finished = started;
             }
 
             _slow = started;
         }
 
-        if (_finished is not { } finished || finished.LastLabel != last.Label)
-        {
-            return [new(last) { NotChecked = ["the backup and the WAL archive, which are still being listed"] }];
-        }
-
-        var changes = $"the repository's changes of the last {FormatAge(finished.StartedAt)}";
-        return (await finished.Verdicts).ConvertAll(old => old with { NotChecked = [.. old.NotChecked, changes] });
+        return _finished?.Subject == subject ? _finished : null;
     }
 
     private async Task<TimeSpan> MeasureAsync(Task work)
@@ -175,47 +189,21 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
         return clock.GetElapsedTime(start);
     }
 
-    private Finding? JudgeAge(DateTimeOffset time, CheckContext check) =>
-        IsOld(time, check)
-            ? FindingCatalog.BackupOld.Warning(
+    private static Finding? JudgeAge(TimeSpan? age, CheckContext check) =>
+        age > BackupSchema.MaxAge.Read(check.Options.Local.Root)
+            ? FindingCatalog.BackupFailed.Warning(
                 "the last backup is older than haagent.backup.max_age",
-                FormatAge(time),
+                Quantities.FormatSeconds(age.Value.TotalSeconds),
                 "Take a backup, and check haagent.backup_schedule.",
                 check.Commands.CreateBackup()
             )
             : null;
 
-    private Finding? JudgeTest(OperationRecords? record, CheckContext check)
-    {
-        var command = check.Commands.VerifyBackup();
-        var isScheduled = BackupScheduleSchema.Verify.ReadOrDefault(settings.Dynamic) is not null;
-        return record switch
-        {
-            { Backups.VerifyObstacle: { } obstacle } when isScheduled => FindingCatalog.RestoreTestOld.Warning(
-                "the scheduled restore test could not begin",
-                obstacle,
-                "Remove the cause, and run a test.",
-                command
-            ),
-            { VerifiedAt: { } time } when isScheduled && IsOld(time, check) => FindingCatalog.RestoreTestOld.Warning(
-                "the last restore test is older than haagent.backup.max_age",
-                FormatAge(time),
-                "Run a test, and check haagent.backup_schedule.",
-                command
-            ),
-            _ => null,
-        };
-    }
-
-    private bool IsOld(DateTimeOffset time, CheckContext check) =>
-        clock.GetUtcNow() - time > BackupSchema.MaxAge.Read(check.Options.Local.Root);
-
-    private string FormatAge(DateTimeOffset time) => Quantities.FormatSeconds((clock.GetUtcNow() - time).TotalSeconds);
-
+    /// <param name="Subject">The labels of the tested backup and of all listed ones.</param>
     private sealed record Judgment(
-        string LastLabel,
+        string Subject,
         DateTimeOffset StartedAt,
-        Task<List<BackupVerdict>> Verdicts,
+        Task<RepositoryVerdict> Verdict,
         Task<TimeSpan> Duration
     );
 }

@@ -98,24 +98,39 @@ public sealed partial class BackupTool : IBackups
 
     /// <summary>Judges the backups in the local server's history, from the newest to the first usable one.</summary>
     /// <param name="backups">The result of <see cref="ListAsync"/>.</param>
-    public async Task<List<BackupVerdict>> JudgeLatestAsync(BackupInfo[] backups, CancellationToken cancellationToken)
+    public async Task<List<BackupVerdict>> JudgeLatestAsync(
+        BackupInfo[] backups,
+        CancellationToken cancellationToken
+    ) => (await JudgeRepositoryAsync(backups, tested: null, cancellationToken)).Latest;
+
+    /// <summary>Like <see cref="JudgeLatestAsync"/>, and also judges the backup of a restore test.</summary>
+    public async Task<RepositoryVerdict> JudgeRepositoryAsync(
+        BackupInfo[] backups,
+        TestedBackup? tested,
+        CancellationToken cancellationToken
+    )
     {
         var expected = await RepositoryReader.AskServerAsync(_context, Timeline.Unknown, cancellationToken);
         string[] skipped = expected.Flushed.IsKnown ? [] : ["the end of the WAL archive"];
         var reader = new RepositoryReader(_context, this, backups, expected);
-        var all = reader.JudgeAsync(backups, cancellationToken);
-        var verdicts = new List<BackupVerdict>();
-        await foreach (var verdict in all.Where(verdict => !verdict.IsOutsideHistory))
+        var latest = new List<BackupVerdict>();
+        await foreach (var verdict in Judge(backups).Where(verdict => !verdict.IsOutsideHistory))
         {
-            verdicts.Add(verdict with { NotChecked = [.. verdict.NotChecked, .. skipped] });
+            latest.Add(verdict);
             if (verdict.Defect is null)
             {
-                verdicts[^1] = await reader.AddRisksAsync(verdicts[^1], cancellationToken);
                 break;
             }
         }
 
-        return verdicts;
+        var ofTest = await Judge(backups.Where(backup => tested?.Matches(backup) == true))
+            .FirstOrDefaultAsync(cancellationToken);
+        return new(latest, ofTest, reader.Failure);
+
+        IAsyncEnumerable<BackupVerdict> Judge(IEnumerable<BackupInfo> selected) =>
+            reader
+                .JudgeAsync(selected, cancellationToken)
+                .Select(verdict => verdict with { NotChecked = [.. verdict.NotChecked, .. skipped] });
     }
 
     /// <summary>Checks that there is a tool, and that it can read its repository if it can list it.</summary>
@@ -476,7 +491,6 @@ public sealed partial class BackupTool : IBackups
             HasPageErrors: backup.GetField("error") is { ValueKind: JsonValueKind.True }
         )
         {
-            TotalBytes = backup.GetInteger("info", "repository", "size"),
             StartLsn = Lsn.TryParse(backup.GetText("lsn", "start"), out var start) ? start : Lsn.Unknown,
             FirstSegment = GetSegment("start"),
             LastSegment = GetSegment("stop"),

@@ -7,9 +7,6 @@ namespace HaAgent.Features.Runbooks.Backup;
 /// <remarks>A check has passed only if it has neither set its property nor added to <see cref="NotChecked"/>.</remarks>
 public sealed record BackupVerdict(BackupInfo Backup)
 {
-    /// <summary>What a listing cannot show, so that only a restore checks it.</summary>
-    public const string FileContents = "the contents of the repository's files";
-
     /// <summary>Whether the backup is from a copy of the cluster, or has commits that the cluster discarded.</summary>
     public bool IsOutsideHistory { get; init; }
 
@@ -27,12 +24,6 @@ public sealed record BackupVerdict(BackupInfo Backup)
 
     /// <summary>The history file of a later timeline, which a recovery to <c>latest</c> would follow.</summary>
     public string? ForeignHistory { get; init; }
-
-    /// <summary>The location of a tablespace that was created after the backup, which a restore cannot pass.</summary>
-    public string? LaterTablespace { get; init; }
-
-    /// <summary>Why a restore from another repository would fail, as a clause.</summary>
-    public string? OtherRepositoryProblem { get; init; }
 
     /// <summary>Where the continuous WAL ends; unknown if that was not checked.</summary>
     public Lsn WalEnd { get; init; }
@@ -75,6 +66,12 @@ public sealed record BackupVerdict(BackupInfo Backup)
     /// <summary>The listing on which the checks of the WAL rest; null if there is none.</summary>
     internal ArchiveListing? Archive { get; init; }
 }
+
+/// <summary>What the listings of the repository show. They can disprove that a restore works, but not prove it.</summary>
+/// <param name="Latest">The backups in the cluster's history, from the newest to the first usable one.</param>
+/// <param name="Tested">The backup of the last restore test; null if it is not listed.</param>
+/// <param name="Failure">Why a listing has failed; null if none has.</param>
+public sealed record RepositoryVerdict(List<BackupVerdict> Latest, BackupVerdict? Tested, StepOutcome? Failure);
 
 /// <summary>A file that a recovery needs, and cannot get from the archive.</summary>
 /// <param name="Start">The first LSN of a segment; unknown for a history file, which recovery needs first.</param>

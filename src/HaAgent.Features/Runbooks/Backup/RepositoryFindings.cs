@@ -7,19 +7,31 @@ namespace HaAgent.Features.Runbooks.Backup;
 public static class RepositoryFindings
 {
     /// <summary>Returns the faults.</summary>
-    /// <param name="verdicts">The result of <see cref="BackupTool.JudgeLatestAsync"/>.</param>
-    public static IEnumerable<Finding> Describe(List<BackupVerdict> verdicts, AdviceCommands commands)
+    /// <param name="hasHadBackup">Whether the DCS has a record of an earlier backup.</param>
+    public static IEnumerable<Finding> Describe(
+        RepositoryVerdict repository,
+        bool hasHadBackup,
+        AdviceCommands commands
+    )
     {
         const string ArchiveAdvice = "Take a backup, or archive the file again. Then find out why it was lost.";
+        var verdicts = repository.Latest;
         var command = commands.CreateBackup();
+        if (repository.Failure is { } failure)
+        {
+            yield return DescribeUnreadable(failure);
+        }
+
         if (verdicts is not [.., { Defect: null } usable])
         {
-            yield return FindingCatalog.BackupMissing.Warning(
-                verdicts is [] ? "there is no base backup" : "no base backup is usable",
-                verdicts.FirstOrDefault()?.Problem,
-                "Check that the leader's host has mounted the repository. Take a backup, and check haagent.backup_schedule.",
-                command
-            );
+            yield return verdicts is [] && !hasHadBackup
+                ? FindingCatalog.BackupMissing.Warning("there is no base backup", "Take one.", command)
+                : FindingCatalog.BackupUnusable.Critical(
+                    "no base backup is usable",
+                    verdicts.FirstOrDefault()?.Problem ?? "the repository lists none of the cluster's data",
+                    "Check that the leader's host has mounted the repository, and take a full backup.",
+                    command
+                );
             yield break;
         }
 
@@ -58,6 +70,17 @@ public static class RepositoryFindings
         }
     }
 
+    /// <summary>Returns the finding for a member that cannot read a repository.</summary>
+    public static Finding DescribeUnreadable(StepOutcome failure) =>
+        FindingCatalog
+            .RepositoryUnreadable.Warning(
+                "the backup repository cannot be read",
+                failure.Error,
+                "On this member, check the repository's mount and permissions, and pgBackRest's configuration and cipher-pass.",
+                command: null
+            )
+            .WithDetail(failure.Detail);
+
     private static IEnumerable<Finding> DescribeRisks(BackupVerdict usable, AdviceCommands commands)
     {
         if (usable.ForeignHistory is { } file)
@@ -80,24 +103,9 @@ public static class RepositoryFindings
             );
         }
 
-        if (usable.LaterTablespace is { } location)
+        if (usable.Backup.Stored?.FailedRepository is { } number)
         {
-            yield return FindingCatalog.BackupUnusable.Warning(
-                "a restore cannot pass the creation of a tablespace after the last backup",
-                location,
-                "Take a backup.",
-                commands.CreateBackup()
-            );
-        }
-
-        if (usable.OtherRepositoryProblem is { } problem)
-        {
-            yield return FindingCatalog.BackupUnusable.Warning(
-                "a restore from one of the repositories would fail",
-                problem,
-                "Repair that repository, and take a full backup in it.",
-                commands.ListBackups()
-            );
+            yield return DescribeUnreadable(new($"the stanza cannot be read in repository {number}"));
         }
     }
 }

@@ -26,7 +26,7 @@ internal sealed class RepositoryJudgment(ExpectedWal expected, ArchiveListing? a
         {
             IsOutsideHistory = IsOutsideHistory(backup),
             IncompleteBackup = chain?.FirstOrDefault(files => !files.IsComplete)?.Label,
-            NotChecked = chain?.All(files => files.IsSizeConclusive) == true ? [] : ["the completeness of the backup"],
+            NotChecked = chain is null ? ["the completeness of the backup"] : [],
             Archive = archive,
         };
         if (archive is null || backup.Stored is not { FirstSegment: { } first, LastSegment: { } last })
@@ -232,9 +232,4 @@ internal sealed record ArchiveListing(
 internal sealed record BackupFiles(string Label, bool HasManifest, long Bytes, StoredBackup? Recorded)
 {
     public bool IsComplete => HasManifest && Bytes >= Recorded?.WrittenBytes;
-
-    /// <summary>
-    /// With <c>repo-hardlink</c>, the directory also has the files of earlier backups, whose size can hide a loss.
-    /// </summary>
-    public bool IsSizeConclusive => !IsComplete || Bytes == Recorded?.WrittenBytes || Bytes >= Recorded?.TotalBytes;
 }

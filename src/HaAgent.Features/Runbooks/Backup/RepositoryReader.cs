@@ -30,6 +30,9 @@ internal sealed partial class RepositoryReader(
 
     private readonly Dictionary<RepositoryPath, Task<string>> _outputs = [];
 
+    /// <summary>The first failure to read the repository; null if there has been none.</summary>
+    public StepOutcome? Failure { get; private set; }
+
     /// <summary>Returns what the local server expects. Call it before the archive is listed.</summary>
     /// <param name="known">The timeline to follow if the server reports no later one.</param>
     public static async Task<ExpectedWal> AskServerAsync(
@@ -63,78 +66,6 @@ internal sealed partial class RepositoryReader(
             var chain = await TryAsync(ReadChainAsync(backup, cancellationToken));
             yield return new RepositoryJudgment(expected, archive).Judge(backup, chain);
         }
-    }
-
-    /// <summary>Adds the checks that concern only the latest usable backup.</summary>
-    public async Task<BackupVerdict> AddRisksAsync(BackupVerdict verdict, CancellationToken cancellationToken)
-    {
-        if (verdict.Backup.Stored is not { } stored)
-        {
-            return verdict;
-        }
-
-        var tablespaces = await TryAsync(FindLaterTablespacesAsync(verdict.Backup, cancellationToken));
-        return verdict with
-        {
-            OtherRepositoryProblem = await FindInsufficientRepositoryAsync(verdict, stored, cancellationToken),
-            LaterTablespace = tablespaces?.FirstOrDefault(),
-            NotChecked = tablespaces is null ? [.. verdict.NotChecked, "the tablespaces"] : verdict.NotChecked,
-        };
-    }
-
-    /// <summary>Describes a repository that could not restore the data by itself; null if there is none.</summary>
-    private async Task<string?> FindInsufficientRepositoryAsync(
-        BackupVerdict verdict,
-        StoredBackup stored,
-        CancellationToken cancellationToken
-    )
-    {
-        if (stored.FailedRepository is { } number)
-        {
-            return $"the stanza cannot be read in repository {number}";
-        }
-
-        // A gap in all repositories has its own finding.
-        if (stored.Parent.Repository is null || verdict.Gap is not null)
-        {
-            return null;
-        }
-
-        foreach (var repository in (stored.Archives ?? []).Select(archive => archive.Repository).Distinct())
-        {
-            var own =
-                repository == stored.Parent.Repository
-                    ? [verdict.Backup]
-                    : Array.FindAll(backups, backup => backup.Stored?.Parent.Repository == repository);
-            var latest = await JudgeAsync(own.Select(WithoutOtherArchives), cancellationToken)
-                .FirstOrDefaultAsync(other => !other.IsOutsideHistory, cancellationToken);
-            if (latest is not { Problem: null })
-            {
-                return $"in repository {repository}, {latest?.Problem ?? "there is no backup of the present data"}";
-            }
-        }
-
-        return null;
-    }
-
-    private static BackupInfo WithoutOtherArchives(BackupInfo backup)
-    {
-        if (backup.Stored is not { Archives: { } archives } stored)
-        {
-            return backup;
-        }
-
-        var own = archives.Where(archive => archive.Repository == stored.Parent.Repository);
-        return backup with { Stored = stored with { Archives = [.. own] } };
-    }
-
-    /// <summary>Returns the locations of the local tablespaces that a backup lacks.</summary>
-    private async Task<List<string>?> FindLaterTablespacesAsync(BackupInfo backup, CancellationToken cancellationToken)
-    {
-        var directory = new DirectoryInfo(Path.Join(context.DataDirectory, "pg_tblspc"));
-        var links = directory.Exists && tool.RestoresWithPgBackRest ? directory.GetFileSystemInfos() : [];
-        var included = links is [] ? [] : await tool.ListTablespacesAsync(backup, cancellationToken);
-        return [.. links.ExceptBy(included.Keys, link => link.Name).Select(link => link.LinkTarget).OfType<string>()];
     }
 
     /// <summary>Does not use <c>pg_stat_archiver</c>, which a crash resets, and which names only one file.</summary>
@@ -172,6 +103,7 @@ internal sealed partial class RepositoryReader(
         }
         catch (StepFailedException e)
         {
+            Failure ??= e.Outcome;
             tool.Warnings.Add(e.Outcome.Detail ?? e.Message);
             return null;
         }

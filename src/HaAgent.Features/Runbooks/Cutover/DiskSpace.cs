@@ -13,6 +13,15 @@ internal static class DiskSpace
     /// <exception cref="StepFailedException">There is too little space.</exception>
     public static void Require(long bytes, string remedy, params string[] paths)
     {
+        if (FindShortage(bytes, paths) is { } shortage)
+        {
+            throw new StepFailedException($"{shortage}; {remedy}");
+        }
+    }
+
+    /// <summary>Like <see cref="Require"/>, but returns the problem as a clause; null if there is enough space.</summary>
+    public static string? FindShortage(long bytes, string[] paths)
+    {
         var directories = paths
             .Select(UnixFileSystem.FindNearestExistingDirectory)
             .DistinctBy(path => UnixFileSystem.GetIdentity(path).Device)
@@ -21,11 +30,8 @@ internal static class DiskSpace
             UnixFileSystem.IsDirectoryWritable(path) ? new DriveInfo(path).AvailableFreeSpace : 0
         );
         var needed = bytes + (bytes / 10) + ReservedBytes;
-        if (free.Sum() < needed || free.Min() < ReservedBytes)
-        {
-            throw new StepFailedException(
-                $"the agent cannot write {Quantities.FormatBytes(needed)} to {string.Join(" and ", directories)}; {remedy}"
-            );
-        }
+        return free.Sum() < needed || free.Min() < ReservedBytes
+            ? $"the agent cannot write {Quantities.FormatBytes(needed)} to {string.Join(" and ", directories)}"
+            : null;
     }
 }

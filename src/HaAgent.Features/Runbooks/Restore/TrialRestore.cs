@@ -4,6 +4,7 @@ using HaAgent.Features.Runbooks.Cutover;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Platform.FileSystem;
 using HaAgent.Postgres.Configuration.Versions;
 using HaAgent.Postgres.Connections.Sql;
@@ -62,6 +63,7 @@ public sealed class TrialRestore
     }
 
     /// <summary>Recovers up to the restore point, so that a gap in the archive is a failure.</summary>
+    /// <returns>What was restored, or else an error with <see cref="StepOutcome.NeedsInspection"/>.</returns>
     public async Task<StepOutcome> RunAsync(string restorePoint, CancellationToken cancellationToken)
     {
         await CleanUpAsync();
@@ -72,9 +74,7 @@ public sealed class TrialRestore
             RequireTrustedParent(); // Another user may have created a missing parent first.
             UnixFileSystem.CreatePrivateDirectories(_server.Data);
             await RestoreAndRecoverAsync(latest, restorePoint, cancellationToken);
-            await CheckDatabasesAsync(cancellationToken);
-            await RunQueryAsync(cancellationToken);
-            return new() { NotChecked = $"backups other than {latest.Label}" };
+            return await ExamineAsync(latest, cancellationToken);
         }
         finally
         {
@@ -172,7 +172,30 @@ public sealed class TrialRestore
         return false;
     }
 
-    private async Task CheckDatabasesAsync(CancellationToken cancellationToken)
+    private async Task<StepOutcome> ExamineAsync(BackupInfo backup, CancellationToken cancellationToken)
+    {
+        Lsn end;
+        try
+        {
+            end = await CheckDatabasesAsync(cancellationToken);
+            await RunQueryAsync(cancellationToken);
+        }
+        catch (StepFailedException e)
+        {
+            return e.Outcome with { NeedsInspection = true };
+        }
+
+        var systemIdentifier = PgControlFile.Read(_server.Data).SystemIdentifier;
+        var generation = _tool.Records?.State.Generation?.Number ?? 0;
+        return new()
+        {
+            Note = $"The backup {backup.Label} was recovered up to {end}.",
+            Tested = new(backup.Label, backup.FinishedAt, systemIdentifier, generation, end.Value),
+        };
+    }
+
+    /// <returns>The end of the replayed WAL.</returns>
+    private async Task<Lsn> CheckDatabasesAsync(CancellationToken cancellationToken)
     {
         try
         {
@@ -184,6 +207,9 @@ public sealed class TrialRestore
             {
                 throw new StepFailedException(PrintableText.Excerpt(defects, 500));
             }
+
+            var rows = await session.QueryAsync("SELECT pg_last_wal_replay_lsn()::text");
+            return Lsn.TryParse($"{rows[0][0]}", out var end) ? end : Lsn.Unknown;
         }
         catch (NpgsqlException e)
         {

@@ -1,9 +1,11 @@
 using System.Text.Json.Nodes;
 using HaAgent.Features.Runbooks.Backup;
+using HaAgent.Features.Runbooks.Restore;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Operations;
 using HaAgent.Shared.Servers;
+using HaAgent.Testing.Postgres;
 
 namespace HaAgent.Features.Tests.Runbooks.Backup;
 
@@ -21,6 +23,7 @@ public class DamagedRepositoryTests
         MissingBackupFile,
         CorruptBackupFile,
         MissingBackup,
+        UnreadableBackup,
     }
 
     private static CancellationToken Cancellation => TestServer.Cancellation;
@@ -41,20 +44,22 @@ public class DamagedRepositoryTests
         await sample.SwitchTimelineAsync();
         await sample.SwitchTimelineAsync();
         await sample.AddRowAsync();
-        Assert.Equal(AnswerKind.Yes, (await sample.AskDoctorAsync()).Answer);
+        Assert.Equal(AnswerKind.Unknown, (await sample.AskDoctorAsync()).Answer);
+        Assert.Equal(AnswerKind.Yes, await sample.TestAndAskAsync());
         Assert.Equal(sample.Rows, await sample.RestoreManuallyAsync(labels));
+        var beforeDamage = sample.Record;
         Directory.Move(sample.Root, $"{sample.Root}.intact");
 
         var results = new List<string>();
         for (var trial = 1; trial <= Trials; trial++)
         {
-            (
-                await SampleRepository.RunAsync($"rm -rf {sample.Root}; cp -a {sample.Root}.intact {sample.Root}")
-            ).EnsureSuccess();
+            (await SampleRepository.RunAsync($"cp -a {sample.Root}.intact {sample.Root}")).EnsureSuccess();
+            sample.Record = beforeDamage;
             var damages = random.GetItems(Enum.GetValues<Damage>(), random.Next(1, 3));
             var files = Array.ConvertAll(damages, damage => $"{damage} {Apply(damage, sample, random)}");
             output.WriteLine($"Trial {trial} of seed {seed}: {string.Join(", ", files)}");
-            results.Add(await CompareAsync(sample, labels, damages));
+            results.Add(await CompareAsync(sample, labels, damages, testsAgain: trial % 2 == 0));
+            (await SampleRepository.RunAsync($"chmod -R u+rwX {sample.Root}; rm -r {sample.Root}")).EnsureSuccess();
             output.WriteLine($"  {results[^1]}");
         }
 
@@ -89,7 +94,8 @@ public class DamagedRepositoryTests
         Assert.Contains("has a gap", accepted.Warning, StringComparison.Ordinal);
 
         await sample.BackUpAsync(BackupType.Incr);
-        Assert.Equal(AnswerKind.Yes, (await sample.AskDoctorAsync()).Answer);
+        Assert.Equal(AnswerKind.Unknown, (await sample.AskDoctorAsync()).Answer);
+        Assert.Equal(AnswerKind.Yes, await sample.TestAndAskAsync());
 
         // Nothing shows when the archiver has processed a reload.
         async Task RestartWithAsync(string change)
@@ -100,17 +106,40 @@ public class DamagedRepositoryTests
         }
     }
 
-    [Fact]
-    public async Task DoesNotConfirmCompleteness_WhenHardLinksHideALostFile()
+    [Theory]
+    [InlineData("db-include=other", true, "as zeros")]
+    [InlineData("db-exclude=app", false, "as zeros")]
+    [InlineData("exclude=%f", true, "the file of orders is missing")]
+    public async Task NoticesADatabase_ThatAnOptionHasLeftOut(string option, bool allowsLogins, string defect)
     {
-        await using var sample = await SampleRepository.StartAsync("repo1-hardlink=y");
+        await using var sample = await SampleRepository.StartAsync();
+        var root = sample.Primary.RootDirectory;
+        await sample.Primary.QueryAsync("CREATE DATABASE app");
+        await sample.Primary.QueryAsync("CREATE DATABASE other");
+        var psql = $"{PostgresInstallation.BinDirectory}/psql -XAtq -h {root} -p {sample.Primary.Options.Port}";
+        var file = await SampleRepository.RunAsync(
+            $"{psql} app postgres -c 'CREATE TABLE orders AS SELECT 1' -c \"SELECT pg_relation_filepath('orders')\""
+        );
+        await sample.Primary.QueryAsync($"ALTER DATABASE app ALLOW_CONNECTIONS {allowsLogins}");
+        var line = option.Replace("%f", file.Out.Trim(), StringComparison.Ordinal);
+        await File.AppendAllTextAsync(Path.Join(root, "pgbackrest.conf"), $"\n{line}\n", Cancellation);
         await sample.BackUpAsync(BackupType.Full);
-        var label = await sample.BackUpAsync(BackupType.Incr);
-        Assert.DoesNotContain("completeness", (await sample.AskDoctorAsync()).Reason, StringComparison.Ordinal);
 
-        File.Delete(sample.FindFiles($"backup/demo/{label}", "pg_control*").Single());
+        Assert.Contains(defect, (await sample.TestRestoreAsync()).Error, StringComparison.Ordinal);
+        Assert.Equal(AnswerKind.No, (await sample.AskDoctorAsync()).Answer);
+        var (restored, _) = await sample.RestoreAsync(End);
+        Assert.True(restored.NeedsInspection, restored.ToString());
+        Assert.Contains(defect, restored.Warning, StringComparison.Ordinal);
+    }
 
-        Assert.Contains("completeness", (await sample.AskDoctorAsync()).Reason, StringComparison.Ordinal);
+    [Fact]
+    public async Task WarnsOfARestore_ThatWouldHaveNoRoom()
+    {
+        await using var server = await TestServer.StartPrimaryAsync();
+        var check = new RestoreRoomCheck(server.Server.Storage, TimeProvider.System);
+
+        Assert.Empty(check.Judge(backupBytes: 1));
+        Assert.Equal("restore_no_room", Assert.Single(check.Judge(backupBytes: 1L << 60)).Id);
     }
 
     [Fact]
@@ -204,38 +233,54 @@ public class DamagedRepositoryTests
 
     [Theory]
     [InlineData("cd archive/demo/*/; printf '1\\t0/1000000\\tcopy\\n' >00000002.history", "another server's timeline")]
-    [InlineData("rm -r backup/demo/2*F/bundle", "one of the repositories")]
-    [InlineData("find second/archive -name '0*-*' -delete", "one of the repositories")]
-    [InlineData("rm second/backup/demo/backup.info*", "one of the repositories")]
+    [InlineData("chmod 0 second/backup/demo/2*F", "has not checked")]
+    [InlineData("rm backup/demo/backup.info*", "has not checked")]
     [InlineData("truncate -s 0 second/backup/demo/2*F/backup.manifest*", "backup")]
     [InlineData("for f in $(find . -name '0*-*'); do cp $f ${f%-*}-0123; done", "no base backup is usable")]
     public async Task DoesNotAnswerYes_WhenAListingShowsAFault(string script, string expected)
     {
         await using var sample = await SampleRepository.StartAsync("repo2-path=%r/second\nrepo2-bundle=y");
         await sample.BackUpAsync(BackupType.Full);
-        Assert.Equal(AnswerKind.AtRisk, (await sample.AskDoctorAsync()).Answer);
         (await SampleRepository.RunAsync($"{sample.PgBackRest} --repo=2 backup")).EnsureSuccess();
-        Assert.Equal(AnswerKind.Yes, (await sample.AskDoctorAsync()).Answer);
+        await sample.AddRowAsync();
+        Assert.Equal(AnswerKind.Yes, await sample.TestAndAskAsync());
 
         (await SampleRepository.RunAsync($"cd {sample.Root}; {script}")).EnsureSuccess();
 
         var doctor = await sample.AskDoctorAsync();
+        await SampleRepository.RunAsync($"chmod -R u+rwX {sample.Root}");
         Assert.NotEqual(AnswerKind.Yes, doctor.Answer);
         Assert.Contains(expected, doctor.Reason, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task ReportsANewTablespace_UntilTheNextBackup()
+    public async Task PassesLaterTablespaces_WithoutUsingTheirLocations()
     {
         await using var sample = await SampleRepository.StartAsync();
         await sample.BackUpAsync(BackupType.Full);
-        var location = Directory.CreateDirectory(Path.Join(sample.Primary.RootDirectory, "space")).FullName;
-        await sample.Primary.QueryAsync($"CREATE TABLESPACE space LOCATION '{location}'");
-        Assert.Equal(AnswerKind.AtRisk, (await sample.AskDoctorAsync()).Answer);
+        var live = await CreateTablespaceAsync("live");
+        var dropped = await CreateTablespaceAsync("dropped");
+        await sample.Primary.QueryAsync("ALTER TABLE t SET TABLESPACE dropped");
+        await sample.Primary.QueryAsync("ALTER TABLE t SET TABLESPACE live");
+        await sample.Primary.QueryAsync("DROP TABLESPACE dropped");
+        await sample.AddRowAsync();
+        await sample.Primary.QueryAsync("CHECKPOINT");
+        var before = ListFiles();
 
-        await sample.BackUpAsync(BackupType.Incr);
+        Assert.Equal(AnswerKind.Yes, await sample.TestAndAskAsync());
 
-        Assert.Equal(AnswerKind.Yes, (await sample.AskDoctorAsync()).Answer);
+        Assert.Equal(before, ListFiles());
+        Assert.Empty(Directory.GetFileSystemEntries(dropped));
+
+        async Task<string> CreateTablespaceAsync(string name)
+        {
+            var location = Directory.CreateDirectory(Path.Join(sample.Primary.RootDirectory, name)).FullName;
+            await sample.Primary.QueryAsync($"CREATE TABLESPACE {name} LOCATION '{location}'");
+            return location;
+        }
+
+        DateTime[] ListFiles() =>
+            [.. Directory.GetFiles(live, "*", SearchOption.AllDirectories).Order().Select(File.GetLastWriteTimeUtc)];
     }
 
     [Fact]
@@ -257,7 +302,8 @@ public class DamagedRepositoryTests
             ["full complete", "full unusable", "full complete"],
             backups.Select(backup => $"{backup.Type} {backup.Status?.Split(':')[0]}")
         );
-        Assert.Equal(AnswerKind.Yes, (await sample.AskDoctorAsync()).Answer);
+        await sample.AddRowAsync();
+        Assert.Equal(AnswerKind.Yes, await sample.TestAndAskAsync());
     }
 
     [Fact]
@@ -279,27 +325,31 @@ public class DamagedRepositoryTests
         Assert.Equal(AnswerKind.No, (await sample.AskDoctorAsync()).Answer);
     }
 
-    private static async Task<string> CompareAsync(SampleRepository sample, string[] labels, Damage[] damages)
+    /// <param name="testsAgain">Whether a restore test follows the damage. One has passed before it.</param>
+    private static async Task<string> CompareAsync(
+        SampleRepository sample,
+        string[] labels,
+        Damage[] damages,
+        bool testsAgain
+    )
     {
+        var test = testsAgain ? await sample.TestRestoreAsync() : null;
         var doctor = await sample.AskDoctorAsync();
         var (outcome, rows) = await sample.RestoreAsync(End);
         var isSuccess = outcome is { Error: null, NeedsInspection: false };
         var isRestorable = (isSuccess ? rows : await sample.RestoreManuallyAsync(labels)) == sample.Rows;
-        var evidence = $"{doctor}\n{outcome}\n{rows} of {sample.Rows} rows";
+        var evidence = $"{test}\n{doctor.Answer}: {doctor.Reason}\n{outcome}\n{rows} of {sample.Rows} rows";
         Assert.True(isRestorable || !isSuccess, evidence);
-        if (doctor.Answer == AnswerKind.Yes)
-        {
-            // Every "yes" has this caveat, so it excuses only the damage that it names.
-            Assert.EndsWith($"not checked: {BackupVerdict.FileContents}", doctor.Reason, StringComparison.Ordinal);
-        }
 
-        var isInvisible = damages.Any(damage => damage is Damage.CorruptSegment or Damage.CorruptBackupFile);
-        Assert.True(isRestorable || isInvisible || doctor.Answer == AnswerKind.No, evidence);
+        // Only the next test can find damaged contents.
+        var isInvisible =
+            !testsAgain && damages.Any(damage => damage is Damage.CorruptSegment or Damage.CorruptBackupFile);
+        Assert.True(isRestorable || isInvisible || doctor.Answer is AnswerKind.No or AnswerKind.Unknown, evidence);
 
         // A backup counts as unusable even if it does not need the file that its chain lacks. One chain is left here.
         if (damages.Length == 1 && isRestorable)
         {
-            Assert.True(isSuccess && doctor.Answer != AnswerKind.No, evidence);
+            Assert.True(isSuccess && (doctor.Answer != AnswerKind.No || test?.Error is not null), evidence);
         }
 
         var restore = outcome switch
@@ -309,19 +359,21 @@ public class DamagedRepositoryTests
             { Warning: not null } => "succeeds with a warning",
             _ => "succeeds",
         };
-        return $"{(isRestorable ? "all rows come back" : "rows are lost")}, doctor: {doctor.Answer}, restore {restore}";
+        var order = testsAgain ? "tested after the damage" : "tested before the damage";
+        return $"{order}, {(isRestorable ? "all rows come back" : "rows are lost")}, doctor: {doctor.Answer}, restore {restore}";
     }
 
     /// <returns>The path of the damaged file in the repository.</returns>
     private static string Apply(Damage damage, SampleRepository sample, Random random)
     {
         var backups = Directory.GetDirectories(Path.Join(sample.Root, "backup/demo"), "2*").Order().ToArray();
+        backups = Array.FindAll(backups, directory => File.GetUnixFileMode(directory) != UnixFileMode.None);
         var backup = backups[random.Next(backups.Length)];
         var files = damage switch
         {
             Damage.MissingSegment or Damage.CorruptSegment => sample.FindFiles("archive", "0*-*"),
             Damage.MissingHistory or Damage.CorruptHistory => sample.FindFiles("archive", "*.history"),
-            Damage.MissingBackup => [backup],
+            Damage.MissingBackup or Damage.UnreadableBackup => [backup],
             _ => sample.FindFiles(Path.GetRelativePath(sample.Root, backup), "*"),
         };
         var path = files[random.Next(files.Length)];
@@ -329,6 +381,9 @@ public class DamagedRepositoryTests
         {
             case Damage.MissingBackup:
                 Directory.Delete(path, recursive: true);
+                break;
+            case Damage.UnreadableBackup:
+                File.SetUnixFileMode(path, UnixFileMode.None);
                 break;
             case Damage.CorruptSegment:
                 SampleRepository.Corrupt(path, random.Next(150)); // Most of each segment is unused.

@@ -8,6 +8,7 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Values;
+using HaAgent.Operations;
 using HaAgent.Postgres.Server.Control;
 using HaAgent.Postgres.Wal.Files;
 using HaAgent.Shared.Servers;
@@ -39,6 +40,9 @@ internal sealed class SampleRepository(TestServer primary, TestServer empty) : I
 
     /// <summary>The number of committed rows, all of which have been archived.</summary>
     public int Rows { get; private set; }
+
+    /// <summary>What the DCS would record about the restore tests.</summary>
+    public BackupRecord Record { get; set; } = new(Scheduled: []);
 
     private Timeline Timeline { get; set; } = new(1);
 
@@ -99,6 +103,7 @@ internal sealed class SampleRepository(TestServer primary, TestServer empty) : I
     public async Task<string> AddRowAsync()
     {
         await primary.QueryAsync($"INSERT INTO t VALUES ({++Rows})");
+        await primary.QueryAsync($"SELECT pg_create_restore_point('row {Rows}')::text");
         var name = await primary.QueryAsync("SELECT pg_walfile_name(pg_switch_wal())");
         var status = Path.Join(primary.Options.DataDirectory, "pg_wal", "archive_status");
         await Eventually.HoldsAsync("the WAL is archived", Timeout, () => Directory.GetFiles(status, "*.ready") is []);
@@ -125,16 +130,56 @@ internal sealed class SampleRepository(TestServer primary, TestServer empty) : I
         await AddRowAsync();
     }
 
+    /// <summary>Runs a restore test up to the last row, and records its result.</summary>
+    public async Task<StepOutcome> TestRestoreAsync()
+    {
+        StepOutcome outcome;
+        try
+        {
+            outcome = await Trial.RunAsync($"row {Rows}", TestServer.Cancellation);
+        }
+        catch (StepFailedException e)
+        {
+            outcome = e.Outcome;
+        }
+
+        var finished = new FinishedStep(new(StepAction.Verify, "a"), outcome);
+        var operation = new ClusterOperation(new(OperationKind.Verify), DateTimeOffset.UtcNow, [], [finished])
+        {
+            State = outcome.Error is null ? OperationState.Succeeded : OperationState.Failed,
+            Failure = outcome.Error is null ? null : outcome,
+        };
+        Record = OperationTransitions.Apply(Record, operation);
+        return outcome;
+    }
+
     /// <summary>Returns the answer of <c>doctor</c> for a cluster whose archiver reports no failure.</summary>
     public async Task<QuestionAnswer> AskDoctorAsync()
     {
-        var verdicts = await Tool.JudgeLatestAsync(
-            await Tool.ListAsync(TestServer.Cancellation),
-            TestServer.Cancellation
-        );
-        var findings = RepositoryFindings.Describe(verdicts, new("demo", new NodeName("a")));
-        var test = new Observation("a restore test passed", AgeSeconds: 0, MaxAgeSeconds: 1);
-        return Assessment.Create(new(test, test, test), findings, []).Answers[(int)Question.Restore];
+        var commands = new AdviceCommands("demo", new NodeName("a"));
+        var cluster = new ClusterState
+        {
+            Initialize = PgControlFile.Read(primary.Options.DataDirectory).SystemIdentifier,
+            Operations = OperationRecords.None with { Backups = Record },
+        };
+        var test = new RestoreTestStatus(cluster, Schedule: null, TimeSpan.FromDays(8), commands);
+        var backups = await Tool.ListAsync(TestServer.Cancellation);
+        var repository = await Tool.JudgeRepositoryAsync(backups, test.Test, TestServer.Cancellation);
+        var findings = RepositoryFindings.Describe(repository, hasHadBackup: true, commands).ToList();
+        if (Record.VerifyError is { } error)
+        {
+            findings.Add(FindingCatalog.RestoreTestFailed.Critical("the test has failed", error, "", command: null));
+        }
+
+        var reading = test.Read(repository.Tested, listingAge: TimeSpan.Zero, DateTimeOffset.UtcNow);
+        return Assessment.Create(new(reading, reading, reading), findings, []).Answers[(int)Question.Restore];
+    }
+
+    /// <summary>Runs a restore test, and returns the answer after it.</summary>
+    public async Task<AnswerKind> TestAndAskAsync()
+    {
+        Assert.Null((await TestRestoreAsync()).Error);
+        return (await AskDoctorAsync()).Answer;
     }
 
     /// <summary>Runs the steps of a restore that precede the cutover, and counts the restored rows.</summary>
