@@ -24,7 +24,6 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
 
     private AdviceCommands Commands => new(scope, NodeName.None);
 
-    /// <exception cref="CtlException">The cluster does not exist.</exception>
     /// <exception cref="ConfigurationException">The configuration of <c>haagentctl</c> is invalid.</exception>
     public async Task<ClusterEvidence> CollectAsync()
     {
@@ -33,8 +32,12 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
         var dcsCheck = CheckDcsAsync();
         if (cluster is not null && !NameResolver.Exists(cluster))
         {
-            error = (await dcsCheck).FirstOrDefault(IsSplit)?.Evidence
-                ?? throw new CtlException(NameResolver.DescribeMissing(context, scope));
+            error = (await dcsCheck).FirstOrDefault(IsSplit)?.Evidence;
+            if (error is null)
+            {
+                return ReportMissingCluster();
+            }
+
             cluster = null;
         }
 
@@ -95,6 +98,29 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
     }
 
     private static bool IsSplit(Finding finding) => finding.Kind == FindingCatalog.DcsSplit;
+
+    /// <summary>The name in an agent's own file is rarely wrong, so its cluster is probably new or has lost its keys.</summary>
+    private ClusterEvidence ReportMissingCluster()
+    {
+        var cause = $"the DCS has no cluster {scope}";
+        var isOwnCluster = context.Settings.Scope == scope;
+        var advice = isOwnCluster
+            ? "If the cluster is new, start its agents and read their logs. Otherwise compare the DCS address and the namespace with theirs. If the DCS has lost its data, see docs/operate/restore.md."
+            : "Check the name and the namespace setting. The command lists the clusters that exist.";
+        var finding = FindingCatalog.NotChecked.Unknown(
+            cause,
+            advice,
+            isOwnCluster ? null : AdviceCommands.ListClusters()
+        );
+        return new ClusterEvidence(
+            context.Clock.GetUtcNow(),
+            Survey: null,
+            cause,
+            Members: [],
+            [context.Platform.Adapt(finding, scope)],
+            AnswerSources.None(NotObserved.Failed(cause, "See the advice below."))
+        );
+    }
 
     private async Task<IEnumerable<Finding>> CheckDcsAsync() =>
         new DcsFindings(context.Dcs.Name, await context.Dcs.SurveyAsync()).Find(context.Clock.GetUtcNow());

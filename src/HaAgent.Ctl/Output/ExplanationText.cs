@@ -23,7 +23,7 @@ internal sealed class ExplanationText(bool useColor)
         var others = explanation.Health.Problems.RemoveAll(problem => problem.Findings.Any(finding => finding.IsFault));
         foreach (var problem in explanation.Health.Problems.Except(others))
         {
-            AppendProblem(problem);
+            AppendProblem(problem with { Causes = [.. problem.Causes.Select(OmitWhy)] });
         }
 
         AppendLine("", explanation.Forecast, explanation.Successors.IsEmpty ? AnsiColor.Red : AnsiColor.Bold);
@@ -130,6 +130,15 @@ internal sealed class ExplanationText(bool useColor)
 
         AppendField("see", problem.Causes[0].Docs);
     }
+
+    /// <summary>The output of <c>why</c> would otherwise advise running <c>why</c>.</summary>
+    private static Finding OmitWhy(Finding finding) =>
+        finding.Command?.Split(' ') is ["haagentctl", .. var arguments] && arguments.Contains("why")
+            ? finding with
+            {
+                Command = null,
+            }
+            : finding;
 
     private static string ListIds(IEnumerable<Finding> findings) =>
         string.Join(", ", findings.Select(finding => finding.Id).Distinct());

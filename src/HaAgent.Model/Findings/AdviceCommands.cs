@@ -18,6 +18,8 @@ public sealed class AdviceCommands(string scope, NodeName member)
 
     public static string ShowAgentStatus() => "systemctl status haagent";
 
+    public static string ListClusters() => "haagentctl clusters";
+
     public static string StartAgent() => "systemctl start haagent";
 
     public static string Promote(string pgCtl, string dataDirectory) =>

@@ -208,6 +208,14 @@ public class DoctorCommandTests
         Assert.Equal(3, (await new InProcessCtl(_dcs).RunAsync(commandLine.Split(' '))).ExitCode);
 
     [Fact]
+    public async Task AdvisesTheListOfClusters_WhenTheNameIsUnknown()
+    {
+        var result = await new InProcessCtl(new FakeClusterDcs()).RunAsync("doctor", "robin");
+
+        Assert.Matches("(?s)^UNKNOWN: not_checked: the DCS has no cluster robin\n.*haagentctl clusters", result.Out);
+    }
+
+    [Fact]
     public async Task BundleSaysWhatItLacks_AndReplacesNoFile()
     {
         using var directory = TempDirectory.Create("bundle");
