@@ -74,8 +74,10 @@ public static class ClusterFindings
                 command: null
             ),
             _ => FindingCatalog.NoPrimary.Unknown(
-                "no primary is known",
-                "Ask the agents from a database host, with the configuration file of its agent.",
+                reports.Count > 0 ? "no member that responds runs as primary" : "no primary is known",
+                reports.Count > 0
+                    ? "Check the other members on their hosts, and restore the DCS."
+                    : "Ask the agents from a database host, with the configuration file of its agent.",
                 command: null
             ),
         };

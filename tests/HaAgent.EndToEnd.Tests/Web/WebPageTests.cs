@@ -42,6 +42,10 @@ public sealed class WebPageTests : ClusterTestBase
         await browser.WaitForTextAsync("#dcs.tone-critical", "dcs_unreachable");
         Assert.Empty(await browser.GetTextAsync("#standbys.tone-critical"));
         await browser.WaitForTextAsync("#action-switchover:disabled", "Switch");
+        await Task.WhenAll(Cluster.Nodes.Except([host]).Select(node => node.KillHostAsync()));
+        await Eventually.HoldsAsync("the headline says that there is no primary", LongTimeout, async () =>
+            (await browser.GetTextAsync("#health")).Contains("no primary", StringComparison.OrdinalIgnoreCase)
+        );
         await host.KillHostAsync();
         await browser.WaitForTextAsync(".banners", "This page is stale");
         Assert.Equal("State unknown", await browser.GetTextAsync("#health"));
@@ -101,7 +105,7 @@ public sealed class WebPageTests : ClusterTestBase
             async (question, answer, severity, ageMs) => {
               const { getVerdict } = await import("/scripts/health.js");
               const answers = [{ question: "security", answer: "yes", severity: "ok" }, { question, answer, severity }];
-              const cluster = { why: { health: { status: severity, answers, problems: [] } } };
+              const cluster = { why: { health: { status: severity, answers, problems: [], silenced: [] } } };
               return getVerdict({ cluster, connectionError: null, receivedAt: Date.now() - ageMs }).text;
             }
             """;

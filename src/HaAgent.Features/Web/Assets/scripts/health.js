@@ -16,6 +16,13 @@ export function getVerdict(state) {
     return { tone: "good", text: "Healthy" };
   }
 
+  // Without the DCS, this member may be the one that is cut off, so it cannot prove that there is none.
+  const noPrimary = listFindings(state.cluster).find(({ id }) => id === "no_primary");
+  if (noPrimary) {
+    const isProven = noPrimary.severity === "critical";
+    return { tone: "critical", text: isProven ? "There is no primary" : "No primary can be reached" };
+  }
+
   if (areWritesFailing(state.cluster)) {
     return { tone: "critical", text: "Applications cannot write" };
   }
