@@ -59,7 +59,7 @@ public class NameServerFailureTests : ClusterTestBase
             [.. Wrapper[1..], AgentBinaries.Ctl, "-c", leader.ConfigurationFile, "doctor", "-f", "json"],
             LongTimeout
         );
-        Assert.Contains("the DNS lookup of a.test is slow", doctor.Out, StringComparison.Ordinal);
+        Assert.Matches("dns_lookup .*: the DNS lookup of a.test is slow", $"{DoctorResult.Parse(doctor)}");
         Assert.DoesNotMatch(
             " (peer_unreachable|upstream_unreachable|replication_login) ",
             string.Join('\n', DoctorResult.Parse(doctor).Problems)

@@ -43,7 +43,10 @@ public class FrozenWalSenderTests : ClusterTestBase
         using (new FrozenProcess(sender))
         {
             await writer.WaitForCommitAsync(LongTimeout);
-            await WaitForListedProblemAsync(leader, $"the WAL sender with PID {sender} is frozen");
+            await WaitForListedProblemAsync(
+                leader,
+                $"the WAL sender with PID {sender} is frozen, so {standby.Name} receives no WAL [wal_sender_frozen]"
+            );
 
             // PostgreSQL breaks a tie of priorities by the order of its WAL sender slots, so commits may also have
             // resumed by chance.

@@ -1,5 +1,4 @@
 using HaAgent.Model.Cluster;
-using HaAgent.Model.Findings;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;
 using HaAgent.Runtime.Housekeeping;
@@ -24,7 +23,7 @@ public class CutoverFindingTests
         warnings.Update(After(kind, last));
 
         Assert.Equal(isReported ? 1 : 0, log.WithEventId(CommitsDelayedEventId).Count);
-        Assert.Equal(isReported, Reports(After(kind, last), FindingCatalog.CommitsBlocked));
+        Assert.Equal(isReported, Reports(After(kind, last), "commits_blocked"));
     }
 
     [Theory]
@@ -35,11 +34,10 @@ public class CutoverFindingTests
         var given = After(OperationKind.Restore, last)
             .With(view => view with { Postgres = view.Postgres with { UnarchivedWalFiles = 1 } });
 
-        Assert.Equal(isReported, Reports(given, FindingCatalog.ArchiveIncomplete));
+        Assert.Equal(isReported, Reports(given, "archive_incomplete"));
     }
 
-    private static bool Reports(Given given, FindingKind kind) =>
-        NodeProblem.Find(given).Any(finding => finding.Kind == kind);
+    private static bool Reports(Given given, string id) => NodeProblem.Find(given).Any(finding => finding.Id == id);
 
     private static Given After(OperationKind kind, StepAction last)
     {

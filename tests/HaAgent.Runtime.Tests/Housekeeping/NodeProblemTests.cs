@@ -1,6 +1,7 @@
 using HaAgent.Core.Node;
 using HaAgent.Core.Rules.Repair;
 using HaAgent.Core.Rules.Requests;
+using HaAgent.Core.State.Promotion;
 using HaAgent.Core.State.Repair;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Findings;
@@ -107,6 +108,61 @@ public class NodeProblemTests
                 : null,
             NodeProblem.Find(starting).FirstOrDefault()?.Cause
         );
+    }
+
+    [Fact]
+    public void ReportsPromotion_OnlyWhenItTakesLong()
+    {
+        Assert.Empty(ListIds(Promoting(seconds: 1)));
+        Assert.Equal(["promotion_delayed"], ListIds(Promoting(seconds: 10)));
+
+        static Given Promoting(int seconds)
+        {
+            var since = Given.Now - TimeSpan.FromSeconds(seconds);
+            var progress = PromotionProgress.None.WithPendingPromotion(since, waitsForServer: true, Given.DefaultLsn);
+            return Given.Replica().WithLeader("b").WithState(s => s.With(new() { PromotionProgress = progress }));
+        }
+    }
+
+    [Fact]
+    public void ReportsNewerHistory() =>
+        Assert.Equal(
+            ["newer_history"],
+            ListIds(Given.Stopped().WithState(s => s.With(new() { Record = new() { HasNewerHistory = true } })))
+        );
+
+    [Fact]
+    public void ReportsOnlyTheAbandonedDcs()
+    {
+        var given = Given
+            .Stopped()
+            .WithWriteFault(WriteFault.DiskFull)
+            .WithCluster(cluster =>
+                cluster with
+                {
+                    Mark = new(7, new(100)),
+                    Recovery = new(7, []) { IsCopy = true },
+                }
+            );
+
+        Assert.Equal(["dcs_abandoned"], ListIds(given));
+    }
+
+    [Fact]
+    public void ReportsMissingSynchronousStandby_OnlyOnTheLeader()
+    {
+        var counted = new StandbysCounted("no standby is synchronous");
+
+        Assert.Equal(["no_sync_standby"], ListIds(Given.Primary().WithState(s => s.Apply(counted))));
+        Assert.Empty(ListIds(Given.Replica().WithState(s => s.Apply(counted))));
+    }
+
+    [Fact]
+    public void ReportsInvalidSetting()
+    {
+        var given = Given.Replica().WithSettings(s => s with { InvalidSettings = [new(["ttl"], "soon", "a number")] });
+
+        Assert.Equal(["setting_invalid"], ListIds(given));
     }
 
     [Fact]
@@ -285,6 +341,8 @@ public class NodeProblemTests
                 .Server.CreationBackoff
         );
     }
+
+    private static IEnumerable<string> ListIds(NodeView view) => NodeProblem.Find(view).Select(finding => finding.Id);
 
     private static NodeView AfterFailures(int count, int durationSeconds = 3600) =>
         AfterFailuresLasting(Enumerable.Repeat(durationSeconds, count));

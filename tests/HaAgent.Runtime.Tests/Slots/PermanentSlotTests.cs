@@ -185,7 +185,7 @@ public class PermanentSlotTests
         var refused = WithPermanentSlots(Given.Replica()).WithState(s => s.Apply(new SlotCreationFailed(["cdc"])));
         Assert.Null(NodeProblem.Describe(WithPermanentSlots(Given.Replica())));
         Assert.StartsWith(
-            "the logical slot cdc cannot be created on this member",
+            "the logical slot cdc cannot be created on this member [slot_not_ready]",
             NodeProblem.Describe(refused),
             StringComparison.Ordinal
         );
