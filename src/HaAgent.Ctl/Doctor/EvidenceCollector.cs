@@ -99,7 +99,7 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
 
     private static bool IsSplit(Finding finding) => finding.Kind == FindingCatalog.DcsSplit;
 
-    /// <summary>The name in an agent's own file is rarely wrong, so its cluster is probably new or has lost its keys.</summary>
+    /// <summary>The name in an agent's file is rarely wrong, so that cluster is new or has lost its keys.</summary>
     private ClusterEvidence ReportMissingCluster()
     {
         var cause = $"the DCS has no cluster {scope}";

@@ -20,7 +20,7 @@ public class FindingGroupTests
         );
 
     [Fact]
-    public void ListsCriticalFaultsByQuestion_ThenWarnings_ThenTheSetup() =>
+    public void ListsCriticalFaultsBeforeWarnings_AndTheSetupLast() =>
         Assert.Equal(
             ["client_login", "backup_missing", "host_down", "single_member"],
             ListCauses(
