@@ -234,7 +234,7 @@ public class DamagedRepositoryTests
     [Theory]
     [InlineData("cd archive/demo/*/; printf '1\\t0/1000000\\tcopy\\n' >00000002.history", "another server's timeline")]
     [InlineData("chmod 0 second/backup/demo/2*F", "has not checked")]
-    [InlineData("rm backup/demo/backup.info*", "has not checked")]
+    [InlineData("rm backup/demo/backup.info*", "cannot be read")]
     [InlineData("truncate -s 0 second/backup/demo/2*F/backup.manifest*", "backup")]
     [InlineData("for f in $(find . -name '0*-*'); do cp $f ${f%-*}-0123; done", "no base backup is usable")]
     public async Task DoesNotAnswerYes_WhenAListingShowsAFault(string script, string expected)

@@ -133,6 +133,7 @@ internal sealed class SampleRepository(TestServer primary, TestServer empty) : I
     /// <summary>Runs a restore test up to the last row, and records its result.</summary>
     public async Task<StepOutcome> TestRestoreAsync()
     {
+        await primary.ProbeAsync(); // The test follows the timeline of the last probe.
         StepOutcome outcome;
         try
         {
