@@ -5,6 +5,7 @@ using HaAgent.Postgres.Connections.Sql;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
 using HaAgent.Testing.PgBouncer;
+using Npgsql;
 
 namespace HaAgent.Features.Tests.Routing.PgBouncer;
 
@@ -125,7 +126,7 @@ public sealed class PgBouncerConsoleTests : IDisposable
         var section = new JsonObject { ["pgbouncer"] = PgBouncerServer.BuildSection(local: null, [pooler]) };
         var check = new PoolerCheck(address, PgBouncerOptions.Read(new JsonObject { ["haagent"] = section })!);
         await using var client = new NpgsqlConnection(
-            $"{GetConnectionString(pooler)};Password={PgBouncerServer.AdminPassword};Timeout=60"
+            $"Host=127.0.0.1;Port={pooler.Port};Database={Database};Username={PgBouncerServer.AdminUser};SSL Mode=Disable;GSS Encryption Mode=Disable;Password={PgBouncerServer.AdminPassword};Timeout=60"
         );
 
         var login = client.OpenAsync(Token);
