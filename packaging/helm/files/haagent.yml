@@ -60,6 +60,14 @@ watchdog:
 haagent:
   tuning: {enabled: true}
   web: {listen: "127.0.0.1:8080"}
+  {{- /* The primary's connection to its own Service can have the node as its source, which a list of clients excludes. */}}
+  {{- if not (and .Values.networkPolicy.enabled .Values.networkPolicy.clients) }}
+  client_addresses:
+    {{- if .Values.pgbouncer.enabled }}
+    - {{ .Release.Name }}-pooler:5432
+    {{- end }}
+    - {{ .Release.Name }}:5432
+  {{- end }}
   {{- if .Values.pgbouncer.enabled }}
   pgbouncer:
     authentication: {{- include "haagent.consoleLogin" . | nindent 6 }}

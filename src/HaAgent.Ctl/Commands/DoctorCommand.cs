@@ -56,7 +56,7 @@ internal sealed class DoctorCommand : CtlCommand
                     + "restored. Each problem follows with its cause and a command. "
                     + "Nothing is changed.",
                 "The exit code is that of a Nagios plugin: 0 if all is well, 1 for a warning, 2 for a critical "
-                    + "finding, and 3 if nothing is wrong but something could not be checked.",
+                    + "finding, and 3 if nothing is wrong but something that is configured could not be checked.",
             ],
             Examples =
             [

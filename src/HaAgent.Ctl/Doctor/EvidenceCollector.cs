@@ -44,7 +44,7 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
         var survey = cluster is null ? null : await MemberSurvey.CollectAsync(context, cluster);
         var known = survey?.Cluster.Members.Select(member => new MemberEvidence(member, survey.GetReport(member.Name)));
         var members = await Task.WhenAll((known ?? await FindMembersWithoutDcsAsync()).Select(DiagnoseAsync));
-        members = await Task.WhenAll(members.Select(RefreshPrimaryAsync));
+        members = await PollAgainAsync(members, cluster);
         var reports = members.Select(member => member.Report).ToImmutableArray();
         IEnumerable<Finding> findings = survey is null
             ? ClusterFindings.FindWithoutDcs(scope, error ?? "", reports)
@@ -166,21 +166,21 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
         return [new(new Member { Name = local.Name, ApiUrl = url }, local), .. await Task.WhenAll(requests)];
     }
 
-    /// <summary>The checks can take several seconds, in which a primary may have been fenced.</summary>
-    private async Task<MemberEvidence> RefreshPrimaryAsync(MemberEvidence member)
+    /// <summary>
+    /// Reads what the checks have observed, and the members' current state. The checks can take several seconds, in
+    /// which a primary may have been fenced.
+    /// </summary>
+    private async Task<MemberEvidence[]> PollAgainAsync(MemberEvidence[] members, ClusterState? cluster)
     {
-        if (member.Report is not { State: "running", Answer.InRecovery: false })
-        {
-            return member;
-        }
-
-        var current = await MemberSurvey.FetchAsync(context, member.Record);
-        return current is { State: "running", Answer.InRecovery: false }
-            ? member
-            : member with
+        var survey = cluster is null ? null : await MemberSurvey.CollectAsync(context, cluster);
+        return await Task.WhenAll(
+            members.Select(async member =>
             {
-                Report = current with { Findings = member.Report.Findings },
-            };
+                var report = survey?.GetReport(member.Record.Name)
+                    ?? await MemberSurvey.FetchAsync(context, member.Record);
+                return member with { Report = report with { Findings = member.Report.Findings ?? report.Findings } };
+            })
+        );
     }
 
     /// <summary>Has a member run all of its checks. If it refuses, the findings of its last runs remain.</summary>
@@ -201,11 +201,7 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
         {
             return member with
             {
-                Report = member.Report with
-                {
-                    Findings = reply.Findings,
-                    Readings = reply.Readings ?? MemberReadings.None,
-                },
+                Report = member.Report with { Findings = reply.Findings },
                 Diagnosis = reply,
                 ClockOffset = (reply.SentAt - receivedAt, reply.ReceivedAt - sentAt),
             };
@@ -223,6 +219,9 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
             advice,
             command: null
         );
+
+        // The member's own runs of its checks still count, so a lack of credentials endangers no failover.
+        finding = response.Status is 401 or 403 ? finding with { Question = Question.Security } : finding;
         return member with
         {
             Report = member.Report with { Findings = [.. member.Report.Findings ?? [], finding.About(member.Name)] },

@@ -59,6 +59,7 @@ internal sealed class ExplanationText(bool useColor)
         var headline = health switch
         {
             { Problems: [var first, ..] } => first.Summary,
+            { Status: Severity.Unknown } => health.Answers.First(answer => answer.Severity == Severity.Unknown).Reason,
             { Silenced.IsEmpty: true } => $"no problem was found in the cluster {cluster}",
             _ => $"no problem was found in the cluster {cluster}, apart from silenced findings",
         };

@@ -40,7 +40,7 @@ internal static class ClusterStateParser
             ConfigVersion = Find(DcsKeys.Config)?.Version ?? DcsVersion.Absent,
             InitializeVersion = Find(DcsKeys.Initialize)?.Version ?? DcsVersion.Absent,
             Leader = Find(DcsKeys.Leader) is { } leader ? LeaderRecord.Read(leader, problems) : null,
-            Members = ReadMembers(byName.Values, last, problems),
+            Members = ReadMembers(keys, last, problems),
             Failover = Find(DcsKeys.Failover) is { } failover
                 ? FailoverRecord.Read(failover, problems)
                 : FailoverRequest.None,
@@ -146,7 +146,7 @@ internal static class ClusterStateParser
     }
 
     private static ImmutableArray<Member> ReadMembers(
-        IEnumerable<RecordValue> keys,
+        IEnumerable<StoredKey> keys,
         ClusterState last,
         RecordProblems problems
     )
@@ -161,11 +161,19 @@ internal static class ClusterStateParser
 
             if (PrintableText.IsName(name.Value))
             {
-                members.Add(MemberRecord.Read(name, key, last.FindMember(name), problems));
+                var member = MemberRecord.Read(name, ToRecordValue(key), last.FindMember(name), problems);
+                members.Add(
+                    member.KubernetesNode == key.KubernetesNode
+                        ? member
+                        : member with
+                        {
+                            KubernetesNode = key.KubernetesNode,
+                        }
+                );
             }
             else
             {
-                problems.Add(key, "the name of the key is not a member name");
+                problems.Add(ToRecordValue(key), "the name of the key is not a member name");
             }
         }
 

@@ -26,7 +26,9 @@ public static class ClusterSources
         if (leader.Error is not null)
         {
             const string Advice = "Check that its agent runs, and that this host can reach its REST API.";
-            return AnswerSources.None(NotObserved.Failed($"the leader {leader.Name} does not respond", Advice));
+            return AnswerSources.None(
+                NotObserved.Failed($"the agent of the leader {leader.Name} does not respond", Advice)
+            );
         }
 
         var writes = survey.Settings.Standby is null
@@ -87,15 +89,34 @@ public static class ClusterSources
 
     private static SourceReading ReadFailover(ClusterSurvey survey, string why)
     {
+        const string SeeConditions = "See each condition that the members fail.";
         var failover = FailoverForecast.Predict(survey);
+        if (failover.Successors.IsEmpty)
+        {
+            return NotObserved.Failed("no member that has responded would be promoted", SeeConditions, why);
+        }
+
+        var neighbors = survey.Followers.Where(name => survey.ShareHost(name, survey.Cluster.LeaderName)).ToList();
+        if (neighbors.Count > 0)
+        {
+            failover = failover with { Candidates = FailoverForecast.PredictElection(Without(survey, neighbors)) };
+        }
+
         var successors = failover.Successors;
         if (successors.IsEmpty)
         {
-            const string Reason = "no member that has responded would be promoted";
-            return NotObserved.Failed(Reason, "See each condition that the members fail.", why);
+            return NotObserved.NotConfigured(
+                $"a standby on the leader's host does not count ({string.Join(", ", neighbors)}), and no other would be promoted",
+                "Run each member on its own host or Kubernetes node."
+            );
         }
 
         var names = string.Join(" or ", successors.Select(successor => successor.Name));
+        if (FindQuorumGap(survey, failover.Quorum, names) is { } gap)
+        {
+            return gap;
+        }
+
         var loss = ClusterExplainer.GetBytesAtRisk(survey, successors) switch
         {
             _ when survey.Settings.Standby is not null => "follow the remote primary",
@@ -103,7 +124,31 @@ public static class ClusterSources
             { } bytes => $"could lose the latest commits, being asynchronous and {FormatBytes(bytes)} behind",
             null => "could lose the latest commits, being asynchronous",
         };
-        return Observation.Create($"{names} would take over and {loss}", survey.Age, MaxForecastAge);
+        var age = survey.Reports.Max(report => report.Age);
+        return Observation.Create($"{names} would take over and {loss}", age, MaxForecastAge);
+    }
+
+    private static ClusterSurvey Without(ClusterSurvey survey, List<NodeName> lost) =>
+        survey with
+        {
+            Reports = survey.Reports.RemoveAll(report => lost.Contains(report.Name)),
+        };
+
+    private static NotObserved? FindQuorumGap(ClusterSurvey survey, QuorumOutcome quorum, string successors)
+    {
+        var lists = survey.Reports.Select(report => report.Readings.DcsVoters).OfType<DcsVoter[]>().ToList();
+        if (lists.Count == 0)
+        {
+            return ReportMissing(survey.GetReport(survey.Cluster.LeaderName), "check of the DCS");
+        }
+
+        // Kubernetes does not list its servers. One that is down has a finding, which is the alarm.
+        return quorum == QuorumOutcome.Kept || lists.TrueForAll(voters => voters.Length == 0)
+            ? null
+            : NotObserved.NotConfigured(
+                $"{successors} would take over, but whether the DCS would keep its quorum is not known",
+                "Check that a majority of the DCS servers runs on other hosts than the leader's, and that the agents can query each."
+            );
     }
 
     private static NotObserved ReportMissing(MemberReport leader, string subject) =>

@@ -18,9 +18,6 @@ public sealed record ClusterSurvey(
     /// <summary>How long the other members' requests wait for the leader's response.</summary>
     private static readonly TimeSpan LeaderHeadStart = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>How long ago the members were polled.</summary>
-    public TimeSpan Age { get; init; }
-
     /// <summary>Collects the members' reports.</summary>
     /// <param name="fetch">Requests one member's report. It must have a timeout and return errors as reports.</param>
     /// <remarks>
@@ -35,6 +32,7 @@ public sealed record ClusterSurvey(
         TimeProvider clock
     )
     {
+        var startedAt = clock.GetTimestamp();
         List<Task<MemberReport>> requests = [];
         if (cluster.LeaderMember is { } leader)
         {
@@ -43,12 +41,9 @@ public sealed record ClusterSurvey(
         }
 
         requests.AddRange(cluster.Members.Where(member => member.Name != cluster.LeaderName).Select(fetch));
-        return new ClusterSurvey(
-            scope,
-            cluster,
-            settings,
-            [.. (await Task.WhenAll(requests)).Select(RejectOtherCluster)]
-        );
+        var reports = await Task.WhenAll(requests);
+        var age = clock.GetElapsedTime(startedAt);
+        return new(scope, cluster, settings, [.. reports.Select(report => RejectOtherCluster(report).AgedBy(age))]);
 
         MemberReport RejectOtherCluster(MemberReport report) =>
             report.Scope is { } other && !report.BelongsTo(scope)
@@ -88,6 +83,16 @@ public sealed record ClusterSurvey(
 
     internal bool HasFinding(NodeName member, FindingKind kind) =>
         GetReport(member).Findings?.Any(finding => finding.Kind == kind) == true;
+
+    /// <summary>Returns whether two members are known to run on the same host or Kubernetes node.</summary>
+    /// <remarks>
+    /// The kernel's boot ID and host name would not do: containers and network namespaces that stand for separate
+    /// hosts share them.
+    /// </remarks>
+    internal bool ShareHost(NodeName first, NodeName second) =>
+        (GetHost(first) is { } host && host == GetHost(second))
+        || GetReport(first).Readings.Neighbors?.Contains(second.Value) == true
+        || GetReport(second).Readings.Neighbors?.Contains(first.Value) == true;
 
     internal AdviceCommands GetCommands(NodeName member) => new(Scope, member);
 
@@ -159,6 +164,22 @@ public sealed record ClusterSurvey(
     /// <summary>Returns the replica from which a member streams, or no name if it follows the leader.</summary>
     internal NodeName FindCascadeSource(NodeName name) =>
         Cluster.FindCascadeSource(name, Cluster.FindMember(name)?.Tags ?? Tags.None)?.Name ?? NodeName.None;
+
+    private string? GetHost(NodeName name)
+    {
+        var member = Cluster.FindMember(name);
+        if (member?.KubernetesNode is { } node)
+        {
+            return node;
+        }
+
+        if (!Uri.TryCreate(member?.ConnUrl, UriKind.Absolute, out var url))
+        {
+            return null;
+        }
+
+        return url.IsLoopback ? "localhost" : url.IdnHost.ToLowerInvariant();
+    }
 
     private Lsn GetPosition(NodeName name) => GetReport(name).Answer?.Position ?? Lsn.Unknown;
 }

@@ -44,6 +44,9 @@ public sealed record MemberReport(NodeName Name, PeerResponse Response)
     /// <summary>What the member's own checks have observed.</summary>
     public MemberReadings Readings { get; init; } = MemberReadings.None;
 
+    /// <summary>How long ago the response may have been sent, on the reader's clock.</summary>
+    public TimeSpan Age { get; private init; }
+
     /// <summary>Null if the member runs Patroni, or if its HA loop has not started yet.</summary>
     public LocalKnowledge? Knowledge { get; init; }
 
@@ -77,6 +80,8 @@ public sealed record MemberReport(NodeName Name, PeerResponse Response)
     public PeerResponse.Answered? Answer => Response as PeerResponse.Answered;
 
     public bool RunsPrimary => this is { State: "running", Answer.InRecovery: false };
+
+    public MemberReport AgedBy(TimeSpan time) => this with { Age = Age + time, Readings = Readings.AgedBy(time) };
 
     public bool BelongsTo(string scope) => Scope?.Trim('/') == scope.Trim('/');
 

@@ -5,6 +5,7 @@ using HaAgent.Features.Health.Scheduling;
 using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Guarding;
 using HaAgent.Hosting.Options;
+using HaAgent.Hosting.Rest.Metrics;
 using HaAgent.Hosting.Rest.Status;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
@@ -50,6 +51,8 @@ internal sealed class CheckFeature : IAgentFeature
         services.AddSingleton<FindingSource>(provider =>
             provider.GetRequiredService<CheckRunner>().GetPublicFindingsAsync
         );
+        services.AddSingleton<AnswerMetrics>();
+        services.AddSingleton<FeatureMetrics>(provider => provider.GetRequiredService<AnswerMetrics>().Write);
         services.AddHostedService<FindingPublisher>();
         services.AddReloadable<CheckRunner>();
     }

@@ -25,10 +25,7 @@ internal sealed class DoctorSource(
     {
         var (startedAt, findings) = (clock.GetUtcNow(), checks.RunAllAsync());
         var (parameters, _) = await _parameters.RunAsync(queries.ReadParametersAsync);
-        return new(startedAt, startedAt, status.Cluster?.LeaderName.Value, await findings, parameters)
-        {
-            Readings = checks.GetReadings(),
-        };
+        return new(startedAt, startedAt, status.Cluster?.LeaderName.Value, await findings, parameters);
     }
 
     public async Task<SupportFile[]> ReadSupportFilesAsync()

@@ -43,6 +43,9 @@ public sealed record Member
     /// <summary>The data center or zone of the member; null if it has none.</summary>
     public string? Site { get; init; }
 
+    /// <summary>The node that runs the member's Pod; null unless the DCS is Kubernetes.</summary>
+    public string? KubernetesNode { get; init; }
+
     public Tags Tags { get; init; } = Tags.None;
 
     /// <summary>The flush LSN of a primary, or the greater of a standby's receive LSN and replay LSN.</summary>

@@ -18,9 +18,6 @@ public sealed record DiagnosisReply(
 {
     /// <summary>The path in the REST API, without the leading slash.</summary>
     public const string Path = "diagnose";
-
-    /// <summary>What those checks have observed.</summary>
-    public MemberReadings? Readings { get; init; }
 }
 
 /// <summary>The parameters of a server, for the comparison with the other members.</summary>

@@ -76,7 +76,7 @@ public static class FindingCatalog
     public static readonly FindingKind DcsServerDown = Add("dcs_server_down", Failover, Shared);
     public static readonly FindingKind DcsLatency = Add("dcs_latency", Failover, Risk);
     public static readonly FindingKind DcsNoRedundancy = Add("dcs_no_redundancy", Failover, Setup | Shared);
-    public static readonly FindingKind DcsOpen = Add("dcs_open", Security, Setup | Shared | Decisive);
+    public static readonly FindingKind DcsOpen = Add("dcs_open", Security, Setup | Shared);
     public static readonly FindingKind DcsNoTls = Add("dcs_no_tls", Security, Setup | Shared);
 
     // PostgreSQL's settings, sessions, slots and archive.
@@ -149,13 +149,13 @@ public static class FindingCatalog
     public static readonly FindingKind OldDataKept = Add("old_data_kept", Failover, Setup);
     public static readonly FindingKind DiskFull = Add("disk_full", Writes, Risk);
     public static readonly FindingKind CertificateExpired = Add("certificate_expired", Failover, Risk);
-    public static readonly FindingKind CertificateExpiring = Add("certificate_expiring", Security, Risk);
+    public static readonly FindingKind CertificateExpiring = Add("certificate_expiring", Security);
     public static readonly FindingKind CertificateNotLoaded = Add("certificate_not_loaded", Security);
     public static readonly FindingKind PrePromoteUnusable = Add("pre_promote_unusable", Failover);
     public static readonly FindingKind FencingOff = Add("fencing_off", Failover, Setup);
     public static readonly FindingKind EventJournal = Add("event_journal", Failover);
-    public static readonly FindingKind ApiOpen = Add("api_open", Security, Setup | Decisive);
-    public static readonly FindingKind TrustAuthentication = Add("trust_authentication", Security, Setup | Decisive);
+    public static readonly FindingKind ApiOpen = Add("api_open", Security, Setup);
+    public static readonly FindingKind TrustAuthentication = Add("trust_authentication", Security, Setup);
     public static readonly FindingKind TlsOff = Add("tls_off", Security, Setup);
 
     // The differences between the members.

@@ -73,6 +73,9 @@ public sealed record MemberReadings
     /// <summary>An input of the failover forecast. It is empty if the DCS does not list its servers.</summary>
     public DcsVoter[]? DcsVoters { get; init; }
 
+    /// <summary>The members whose addresses resolve to this member's host.</summary>
+    public string[]? Neighbors { get; init; }
+
     public MemberReadings Merge(MemberReadings other) =>
         new()
         {
@@ -81,6 +84,7 @@ public sealed record MemberReadings
             ClientLogin = ClientLogin ?? other.ClientLogin,
             RestoreTest = RestoreTest ?? other.RestoreTest,
             DcsVoters = DcsVoters ?? other.DcsVoters,
+            Neighbors = Neighbors ?? other.Neighbors,
         };
 
     public MemberReadings AgedBy(TimeSpan time) =>

@@ -11,13 +11,16 @@ namespace HaAgent.Ctl.Tests.Doctor;
 /// <summary>Tests a cluster in which <c>n0</c> is a healthy leader, and the responses of <c>n1</c> vary.</summary>
 public class DoctorCommandTests
 {
+    private const string Seen =
+        """{"kind": "observed", "seen": "it worked", "age_seconds": 1, "max_age_seconds": 600}""";
+
     private readonly FakeClusterDcs _dcs = new() { ["initialize"] = "7000000000000000001", ["leader"] = "n0" };
     private readonly JsonObject _leader = Status("n0", "primary", "location");
     private readonly JsonObject _replica = Status("n1", "replica", "received_location");
     private (int Code, string Body) _diagnosis = Diagnosis();
 
     [Fact]
-    public async Task AnswersTheFourQuestions_WhenAllIsWell()
+    public async Task AnswersTheThreeQuestions_WhenAllIsWell()
     {
         var result = await RunAsync();
 
@@ -25,12 +28,44 @@ public class DoctorCommandTests
         Assert.Matches(
             """
             OK: no problem was found in the cluster batman
-            Applications can write  yes      n0 runs as primary
-            A failover would work   yes      n1 would take over and could lose the latest commits .*
-            Data can be restored    yes      WAL is archived
-            Access is protected     yes      the API needs a password
+            Applications can write  yes      it worked, and it worked \(\d+ s ago\)
+            A failover would work   yes      n1 would take over and could lose the latest commits, .* \(\d+ s ago\)
+            Data can be restored    yes      it worked \(\d+ s ago\)
             """,
             result.Out
+        );
+    }
+
+    [Theory]
+    [InlineData(false, 0)]
+    [InlineData(true, 3)]
+    public async Task SaysHowToFindOut_AndRaisesAnAlarmOnlyForAConfiguredSource(bool isAlarm, int exitCode)
+    {
+        var readings = new MemberReadings { RestoreTest = new NotObserved("no test", "Run one.", "verify", isAlarm) };
+        var json = JsonSerializer.SerializeToNode(readings, DoctorJson.Default.MemberReadings)!;
+        _leader["readings"]!["restore_test"] = json["restore_test"]!.DeepClone();
+
+        var result = await RunAsync();
+
+        Assert.Equal(exitCode, result.ExitCode);
+        Assert.Equal(isAlarm, result.Out.StartsWith("UNKNOWN: no test\n", Ordinal));
+        Assert.EndsWith("restored    unknown  no test\n  advice   Run one.\n  run      verify\n", result.Out, Ordinal);
+    }
+
+    [Theory]
+    [InlineData("""{"write_probe": {"seen": "it worked"}}""")]
+    [InlineData("""{"write_probe": {"kind": "observed", "seen": "it worked"}}""")]
+    [InlineData("""{"write_probe": {"kind": "newer"}}""")]
+    [InlineData("[]")]
+    public async Task NeverAnswersYes_FromUnreadableReadings(string readings)
+    {
+        _leader["readings"] = JsonNode.Parse(readings);
+
+        var result = await RunJsonAsync();
+
+        Assert.Equal(
+            (3, "unknown", "unknown"),
+            (result.ExitCode, result.GetAnswer("writes"), result.GetAnswer("restore"))
         );
     }
 
@@ -244,6 +279,8 @@ public class DoctorCommandTests
                 $$"""
                 {"state": "running", "role": "{{role}}", "timeline": 1, "replication_state": "streaming",
                  "xlog": {"{{positionKey}}": 67108960}, "findings": [], "haagent": {},
+                 "readings": {"write_probe": {{Seen}}, "client_connection": {{Seen}}, "client_login": {{Seen}},
+                              "restore_test": {{Seen}}, "dcs_voters": []},
                  "patroni": {"version": "4.1.5", "scope": "batman", "name": "{{name}}"} }
                 """
             )!
@@ -251,24 +288,13 @@ public class DoctorCommandTests
 
     private static (int Code, string Body) Diagnosis(string leader = "n0")
     {
-        var seen = new Observation("it worked", AgeSeconds: 1, MaxAgeSeconds: 60);
         var reply = new DiagnosisReply(
             DateTimeOffset.UnixEpoch,
             DateTimeOffset.UnixEpoch,
             leader,
             Findings: [],
             Parameters: null
-        )
-        {
-            Readings = new()
-            {
-                WriteProbe = seen,
-                ClientConnection = seen,
-                ClientLogin = seen,
-                RestoreTest = seen,
-                DcsVoters = [],
-            },
-        };
+        );
         return (200, JsonSerializer.Serialize(reply, DoctorJson.Default.DiagnosisReply));
     }
 

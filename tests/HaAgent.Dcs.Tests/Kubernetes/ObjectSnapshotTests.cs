@@ -1,5 +1,7 @@
+using System.Text.Json;
 using HaAgent.Dcs.Kubernetes.Client;
 using HaAgent.Dcs.Kubernetes.State;
+using HaAgent.Dcs.Records;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 
@@ -21,6 +23,26 @@ public sealed class ObjectSnapshotTests
         Assert.False(partial.IsLoaded);
         Assert.True(complete.IsLoaded);
         Assert.Equal(before.Epoch + 1, complete.Epoch);
+    }
+
+    [Fact]
+    public void KnowsTheNodeOfEachMember()
+    {
+        var snapshot = new ObjectSnapshot(new([], "db", "a", new(new("https://kubernetes/"), Tls: null, () => null)));
+        const string Json = """
+            {"metadata": {"resourceVersion": "9"}, "items": [{"spec": {"nodeName": "node-1"},
+             "metadata": {"name": "b", "uid": "1", "resourceVersion": "9", "annotations": {"status": "{}"}}}]}
+            """;
+        var pods = ObjectSet.Empty.WithList(
+            JsonSerializer.Deserialize(Json, ApiJson.Default.ObjectList)!,
+            ObjectSet.Empty,
+            Instant.Zero
+        );
+
+        snapshot = List(snapshot, "configmaps", version: 9)
+            .Observe("pods", pods, Instant.Zero, TimeSpan.FromSeconds(30), LeaseId.None);
+
+        Assert.Equal("node-1", Assert.Single(ClusterStateParser.Parse(snapshot.Keys).Members).KubernetesNode);
     }
 
     private static ObjectSnapshot List(ObjectSnapshot snapshot, string resource, long version)

@@ -21,18 +21,21 @@ public class FailoverForecastTests
     [InlineData("?+ ?+ ?-", "Unknown")]
     public void AllToolsAgreeOnTheQuorum(string voters, string expected)
     {
-        var survey = Healthy().WithVoters("b", voters);
+        var survey = Healthy().OnSeparateHosts().WithVoters("b", voters);
 
         var why = ClusterExplainer.Explain(survey);
-        var doctor = ClusterFindings.Find(survey).Single(finding => finding.Kind == FindingCatalog.NoFailoverCandidate);
+        var doctor = ClusterFindings
+            .Find(survey)
+            .SingleOrDefault(finding => finding.Kind == FindingCatalog.NoFailoverCandidate);
         var dryRun = DryRun.Create(survey, new OperatorRequest.Switchover(new("a"), new("b"))).Run();
 
         Assert.Equal(expected == "Lost", why.Successors.IsEmpty);
-        Assert.Equal(expected == "Lost", doctor.Severity == Severity.Warning);
+        Assert.Equal(expected == "Lost", doctor?.Severity == Severity.Warning);
         Assert.Equal(expected == "Lost", why.Health.Answers[(int)Question.Failover].Answer == AnswerKind.No);
         Assert.Equal(expected == "Lost", dryRun.Summary.Contains("quorum", StringComparison.Ordinal));
         Assert.Equal(expected != "Kept", why.Forecast.Contains("quorum", StringComparison.Ordinal));
-        Assert.Equal(expected != "Kept", doctor.Describe().Contains("quorum", StringComparison.Ordinal));
+        Assert.Equal(expected != "Kept", why.Health.Answers[1].Reason.Contains("quorum", StringComparison.Ordinal));
+        Assert.Equal(expected == "Kept", why.Health.Answers[1].Answer == AnswerKind.Yes);
         Assert.True(dryRun.WouldSucceed);
     }
 

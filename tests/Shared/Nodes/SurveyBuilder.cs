@@ -97,6 +97,12 @@ internal static class SurveyBuilder
         );
     }
 
+    public static ClusterSurvey OnSeparateHosts(this ClusterSurvey survey) =>
+        survey.Cluster.Members.Aggregate(survey, (all, member) => all.OnHost(member.Name.Value, $"host-{member.Name}"));
+
+    public static ClusterSurvey OnHost(this ClusterSurvey survey, string name, string host) =>
+        survey.WithMember(name, member => member with { ConnUrl = $"postgres://{host}:5432/postgres" });
+
     public static ClusterSurvey Down(this ClusterSurvey survey, string name) =>
         survey.WithReport(name, report => MemberReport.Unreachable(report.Name, "Connection refused"));
 

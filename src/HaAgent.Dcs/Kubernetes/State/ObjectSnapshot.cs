@@ -177,9 +177,11 @@ internal sealed record ObjectSnapshot(KubernetesOptions Options)
         // A record that outlives the lock must not share its lease, which would suggest that the lock was released.
         var lease = Lock.IsExpired && member.Lease == Lock.Lease ? LeaseId.FromText(member.Digest) : member.Lease;
         var name = DcsKeys.GetMemberKeyName(new(member.Pod.Name));
-        return member.IsExpired
-            ? null
-            : new(new(name, member.Json, member.Pod.Version, CreateRevision: 1, lease), WriteId: null);
+        var key = new StoredKey(name, member.Json, member.Pod.Version, CreateRevision: 1, lease)
+        {
+            KubernetesNode = member.Pod.Spec?.NodeName,
+        };
+        return member.IsExpired ? null : new(key, WriteId: null);
     }
 
     private sealed record Entry(StoredKey Key, string? WriteId)

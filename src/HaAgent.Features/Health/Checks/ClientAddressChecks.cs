@@ -20,12 +20,12 @@ internal sealed class ClientAddressChecks(TimeProvider clock)
     /// <summary>A proxy may alternate between its servers, so a single address gets several logins.</summary>
     private const int MinLogins = 3;
 
-    private static readonly TimeSpan MaxConnectionAge = TimeSpan.FromSeconds(30);
+    internal static readonly TimeSpan MaxConnectionAge = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan MaxLoginAge = TimeSpan.FromSeconds(80);
 
     private static readonly NotObserved NoAddress = NotObserved.NotConfigured(
-        "the primary passes its write probe, but the addresses of the applications are not known",
-        "Set haagent.client_addresses to the addresses at which the applications connect."
+        "the primary passed its write probe, but the addresses of the applications are not known",
+        "Set haagent.client_addresses to those of their proxy. If they connect directly, set it to each member's own address."
     );
 
     private static readonly NotObserved NoCredentials = NotObserved.NotConfigured(
@@ -129,7 +129,7 @@ internal sealed class ClientAddressChecks(TimeProvider clock)
             .Select(finding => finding with { Question = expiry <= now ? Question.Writes : Question.Security });
     }
 
-    private static SqlAddress[] GetAddresses(CheckContext check) =>
+    internal static SqlAddress[] GetAddresses(CheckContext check) =>
         ClientAddressSchema.Addresses.Read(check.Options.Local.Root)
         ?? (SqlAddress.FromConnUrl(check.Status.Postgres.ProxyUrl) is { } proxy ? [proxy] : []);
 

@@ -29,7 +29,11 @@ internal static class DcsChecks
         var findings = new DcsFindings(dcs.Name, await survey).Find(clock.GetUtcNow());
         var voters = await (await placement).LocateAsync((await survey).Servers, Instant.Now(clock));
         var isAvailable = (await survey).Availability == DcsAvailability.Available;
-        var readings = new MemberReadings { DcsVoters = isAvailable ? voters : null };
+        var readings = new MemberReadings
+        {
+            DcsVoters = isAvailable ? voters : null,
+            Neighbors = (await placement).FindNeighbors(),
+        };
         if (latency is not { } seconds)
         {
             return new(findings, readings);

@@ -32,6 +32,24 @@ internal sealed class DcsPlacement(NodeName self, (string Name, IPAddress[] Addr
             })
         );
 
+    /// <summary>Returns the other members that have an address of this host, even if by another name.</summary>
+    public string[] FindNeighbors()
+    {
+        var published = members.Where(member => member.Name == self.Value).SelectMany(member => member.Addresses);
+
+        // A loopback address may belong to a proxy.
+        var own = published
+            .Concat(ListLocalAddresses() ?? [])
+            .Where(address => !IPAddress.IsLoopback(address))
+            .ToList();
+        return
+        [
+            .. from member in members
+            where member.Name != self.Value && member.Addresses.Intersect(own).Any()
+            select member.Name,
+        ];
+    }
+
     private string[]? FindMembers(IPAddress[] server, int serverCount)
     {
         string[] names = [.. from member in members where member.Addresses.Intersect(server).Any() select member.Name];
@@ -54,13 +72,21 @@ internal sealed class DcsPlacement(NodeName self, (string Name, IPAddress[] Addr
             return null;
         }
 
+        // The DCS may use another network than PostgreSQL, which only the member on that host can see.
+        if (ListLocalAddresses() is not { } local)
+        {
+            return null;
+        }
+
+        return local.Intersect(server).Any() ? [self.Value] : [];
+    }
+
+    private static IPAddress[]? ListLocalAddresses()
+    {
         try
         {
-            // The DCS may use another network than PostgreSQL, which only the member on that host can see.
-            var local = NetworkInterface
-                .GetAllNetworkInterfaces()
-                .SelectMany(link => link.GetIPProperties().UnicastAddresses);
-            return local.Any(own => server.Contains(own.Address)) ? [self.Value] : [];
+            var links = NetworkInterface.GetAllNetworkInterfaces();
+            return [.. links.SelectMany(link => link.GetIPProperties().UnicastAddresses).Select(own => own.Address)];
         }
         catch (NetworkInformationException)
         {

@@ -10,8 +10,10 @@ namespace HaAgent.Features.Health.Scheduling;
 /// <summary>Polls all members for the findings that only the whole cluster shows. One member does this.</summary>
 internal static class ClusterCheck
 {
-    public static NodeCheck Create(HttpPeerClient peers, TimeProvider clock) =>
-        new("the cluster", Question.Failover, CheckSchedule.OnChange, context => RunAsync(context, peers, clock))
+    public static NodeCheck Create(HttpPeerClient peers, AnswerMetrics answers, TimeProvider clock) =>
+        new("the cluster", Question.Failover, CheckSchedule.Periodic, context =>
+            RunAsync(context, peers, answers, clock)
+        )
         {
             // Without the DCS, this member may be the one that is cut off, and another may report instead.
             AppliesTo = context => context.Status.Cluster is not null && IsReporter(context),
@@ -68,6 +70,7 @@ internal static class ClusterCheck
     private static async Task<IEnumerable<Finding>> RunAsync(
         CheckContext context,
         HttpPeerClient peers,
+        AnswerMetrics answers,
         TimeProvider clock
     )
     {
@@ -81,7 +84,9 @@ internal static class ClusterCheck
         );
 
         // Behind NAT, a member may not reach its own published address.
-        if (survey.GetReport(status.Name).Error is not null)
+        var isUsable = survey.GetReport(status.Name).Error is null;
+        answers.Remember(isUsable ? survey : null);
+        if (!isUsable)
         {
             return [];
         }

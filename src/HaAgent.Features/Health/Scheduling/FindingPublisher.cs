@@ -13,7 +13,8 @@ internal sealed partial class FindingPublisher(
     TimeProvider clock,
     ILoggerFactory logs,
     CheckRunner checks,
-    HttpPeerClient peers
+    HttpPeerClient peers,
+    AnswerMetrics answers
 ) : BackgroundService
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
@@ -31,7 +32,7 @@ internal sealed partial class FindingPublisher(
     ];
 
     private readonly ILogger _logger = logs.CreateLogger("HaAgent.Findings");
-    private readonly ScheduledCheck _clusterCheck = new(ClusterCheck.Create(peers, clock), clock);
+    private readonly ScheduledCheck _clusterCheck = new(ClusterCheck.Create(peers, answers, clock), clock);
     private List<Finding> _previous = [];
     private List<Finding> _loggedWaits = [];
 

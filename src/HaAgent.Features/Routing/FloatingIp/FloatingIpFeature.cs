@@ -64,22 +64,18 @@ internal sealed class FloatingIpFeature : IAgentFeature
             MayBlock = false,
         };
 
-    private static async Task<IEnumerable<Finding>> CheckAddressesAsync(
-        CheckContext check,
-        string? problem,
-        TimeProvider clock
-    )
+    private static async Task<CheckResult> CheckAddressesAsync(CheckContext check, string? problem, TimeProvider clock)
     {
         var (root, features) = (check.Options.Local.Root, check.Options.Features);
         var isWanted = check.Status.FloatingIpClaim.Action == FloatingIpAction.Hold;
         if (problem is not null)
         {
-            return [FloatingIpChecks.ReportMissing(problem).ForRole(isWanted)];
+            return new([FloatingIpChecks.ReportMissing(problem).ForRole(isWanted)], Read(check, isConnected: false));
         }
 
         if (!isWanted || !check.IsServing || check.Status.FloatingIp is not { IsHeld: true })
         {
-            return CheckListen(root, features);
+            return new(CheckListen(root, features), Read(check, isConnected: false));
         }
 
         var ports = GetPoolerPorts(root, features).Prepend(check.Options.Postgres.Port);
@@ -87,7 +83,27 @@ internal sealed class FloatingIpFeature : IAgentFeature
             GetUnlistedAddresses(root, features)
                 .Select(entry => FloatingIpChecks.ProbeAsync(entry.Address, ports, clock))
         );
-        return faults.OfType<Finding>();
+        return new(faults.OfType<Finding>(), Read(check, isConnected: faults.All(fault => fault is null)));
+    }
+
+    /// <summary>Unless other addresses are listed, the floating ones are those of the applications.</summary>
+    private static MemberReadings Read(CheckContext check, bool isConnected)
+    {
+        if (ClientAddressChecks.GetAddresses(check).Length > 0)
+        {
+            return MemberReadings.None;
+        }
+
+        const string Seen = "a connection succeeded at the floating IP address";
+        return new()
+        {
+            ClientConnection = isConnected
+                ? Observation.Create(Seen, TimeSpan.Zero, ClientAddressChecks.MaxConnectionAge)
+                : NotObserved.Failed(
+                    "no connection to the floating IP address has succeeded",
+                    "Check that the leader's host holds it."
+                ),
+        };
     }
 
     private static IEnumerable<Finding> CheckSubnets(FeatureOptions features) =>

@@ -54,7 +54,9 @@ internal sealed class MemberPoller(Member member, MemberClient client, TimeProvi
             .WaitAsync(maxDelay, clock, cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();
-        return _latest?.Report ?? MemberReport.Unreachable(current.Name, "it was not polled");
+        return _latest is { } last
+            ? last.Report.AgedBy(Instant.Now(clock) - last.ReceivedAt)
+            : MemberReport.Unreachable(current.Name, "it was not polled");
     }
 
     private async Task PollAsync(Member current)

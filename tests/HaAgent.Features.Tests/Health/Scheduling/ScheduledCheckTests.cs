@@ -58,6 +58,33 @@ public class ScheduledCheckTests
         Assert.Equal(expectedRuns, _runs);
     }
 
+    [Theory]
+    [InlineData("throws")]
+    [InlineData("hangs")]
+    [InlineData("is not run")]
+    public async Task DropsItsObservation_WhenTheCheck(string fault)
+    {
+        var seen = new MemberReadings { RestoreTest = new Observation("it worked", 1, MaxAgeSeconds: 86400) };
+        var result = Task.FromResult(new CheckResult([], seen));
+        var check = new ScheduledCheck(
+            new("the backups", Question.Restore, CheckSchedule.Rare, _ => result) { MayBlock = false },
+            _clock
+        );
+        await check.RunAgainAsync(Context, "");
+        _clock.Advance(TimeSpan.FromSeconds(4));
+        Assert.Equal(5, Assert.IsType<Observation>(check.GetReadings(Context).RestoreTest).AgeSeconds);
+
+        result =
+            fault == "throws"
+                ? Task.FromException<CheckResult>(new IOException())
+                : new TaskCompletionSource<CheckResult>().Task;
+        var run = fault == "is not run" ? Task.CompletedTask : check.RunAgainAsync(Context, "");
+        _clock.Advance(fault == "is not run" ? 2 * CheckSchedule.Rare.AtRest : TimeSpan.FromSeconds(8));
+        await run;
+
+        Assert.Null(check.GetReadings(Context).RestoreTest);
+    }
+
     private ScheduledCheck Create(Func<IEnumerable<Finding>> find, CheckSchedule? schedule = null) =>
         new(new NodeCheck("the archive", Question.Restore, schedule ?? CheckSchedule.Rare, _ =>
             {

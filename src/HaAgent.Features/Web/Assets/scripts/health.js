@@ -12,7 +12,7 @@ export function getVerdict(state) {
     return { tone: "unknown", text: "State unknown" };
   }
 
-  if (answers.every(({ answer }) => answer === "yes")) {
+  if (status === "ok" && answers.every(({ answer }) => answer === "yes")) {
     return { tone: "good", text: "Healthy" };
   }
 
@@ -36,14 +36,19 @@ export function getVerdict(state) {
     return { tone: "unknown", text: "Not fully checked" };
   }
 
-  return { tone: "neutral", text: `Running, with ${problems.length > 0 ? "setup warnings" : "silenced findings"}` };
+  if (problems.length > 0) {
+    return { tone: "neutral", text: "Running, with setup warnings" };
+  }
+
+  const hasUnknown = answers.some(({ answer }) => answer === "unknown");
+  return { tone: "neutral", text: `Running, with ${hasUnknown ? "unknown answers" : "silenced findings"}` };
 }
 
 export function areWritesFailing({ why }) {
   return why.health.answers.some(({ question, answer }) => question === "writes" && answer === "no");
 }
 
-/** Returns the findings that are not OK, each cause before its symptoms. A silenced finding is still true. */
+/** Returns the findings, each cause before its symptoms. A silenced finding is still true. */
 export function listFindings({ why: { health } }) {
   return [...health.problems.flatMap(({ causes, symptoms }) => [...causes, ...symptoms]), ...health.silenced];
 }

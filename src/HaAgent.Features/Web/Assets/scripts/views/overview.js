@@ -1,4 +1,4 @@
-// The state of the cluster at a glance: banners, the verdict, the four answers and the components.
+// The state of the cluster at a glance: banners, the verdict, the three answers and the components.
 
 import { html, nothing } from "../../vendor/lit-html.js";
 import { formatAge, formatDate, formatTime, UNKNOWN } from "../format.js";
@@ -64,7 +64,7 @@ export function overview(state) {
           <p class="muted">${cluster.why.summary}</p>
         </div>
       </div>
-      <dl class="tiles">${answers.map(answerTile)}</dl>
+      <dl class="tiles answers">${answers.map(answerTile)}</dl>
       <dl class="tiles">
         ${componentTile("poolers", "Poolers", describeComponent(cluster, "pooler_"))}
         ${componentTile("standbys", "Standbys", describeStandbys(cluster))}
@@ -87,10 +87,10 @@ function replaceCause(answer, problems) {
 }
 
 function markOutdated(answer) {
-  return { ...answer, answer: UNKNOWN, reason: `last known: ${answer.reason}` };
+  return { ...answer, answer: UNKNOWN, reason: `last known: ${answer.reason}`, advice: null };
 }
 
-function answerTile({ question, severity, answer, reason }) {
+function answerTile({ question, severity, answer, reason, advice, command }) {
   // A cluster without an archive must not look like one that is down.
   const tone = answer === "no" && severity !== "critical" ? "warning" : ANSWERS[answer].tone;
   return html`
@@ -98,6 +98,7 @@ function answerTile({ question, severity, answer, reason }) {
       <dt>${QUESTIONS[question]}</dt>
       <dd class="figure-value">${icon(tone)}${ANSWERS[answer].text}</dd>
       <dd class="small">${reason}</dd>
+      ${advice ? html`<dd class="small muted">${advice} ${command ? html`<code>${command}</code>` : nothing}</dd>` : nothing}
     </div>`;
 }
 
@@ -122,12 +123,10 @@ function describeStandbys(cluster) {
   return { tone, text: `${streaming} of ${standbys.length} streaming` };
 }
 
-/** A fault hides the confirmed facts, which may be older or come from another member. */
+/** A fault hides the warnings about the setup. */
 function describeComponent(cluster, idPrefix) {
   const findings = listFindings(cluster).filter(({ id }) => id.startsWith(idPrefix));
   const faults = findings.filter((finding) => finding.is_fault);
   const shown = faults.length > 0 ? faults : findings.filter((finding) => !finding.is_silenced);
-  const failed = shown.filter(({ severity }) => severity !== "ok");
-  const passedText = shown.length > 0 ? "no problem found" : "nothing reported";
-  return { tone: getWorstTone(shown), text: failed.length > 0 ? referTo(failed) : passedText };
+  return { tone: getWorstTone(shown), text: shown.length > 0 ? referTo(shown) : "no problem reported" };
 }
