@@ -33,9 +33,13 @@ internal sealed class DiskWriteProbe(string dataDirectory, TimeProvider clock) :
     private readonly DiskThread _thread = new(clock);
     private volatile string? _deviceStatistics;
     private volatile string? _lastDirectory;
+    private volatile bool _hasWritten;
 
     /// <summary>The directory that is being checked, or that was checked last.</summary>
     public string? LastDirectory => _lastDirectory;
+
+    /// <summary>Whether the last check completed its writes. A check without a fault may be inconclusive.</summary>
+    public bool HasWritten => _hasWritten;
 
     /// <summary>Starts a check, which has no timeout.</summary>
     /// <param name="systemIdentifier">
@@ -64,6 +68,7 @@ internal sealed class DiskWriteProbe(string dataDirectory, TimeProvider clock) :
 
     private WriteFault Check(string? systemIdentifier)
     {
+        _hasWritten = true;
         var dataDevice = UnixFileSystem.GetIdentity(dataDirectory).Device;
         if (Check(dataDirectory, dataDevice) is var fault and not WriteFault.None)
         {
@@ -100,8 +105,11 @@ internal sealed class DiskWriteProbe(string dataDirectory, TimeProvider clock) :
         _lastDirectory = directory;
         _deviceStatistics = $"/sys/dev/block/{(uint)device}:{device >> 32}/stat";
 
+        var error = WriteTemporaryFile(directory);
+        _hasWritten &= error == 0;
+
         // Other errors, such as a missing directory or too many open files in the agent, prove nothing about the disk.
-        return WriteTemporaryFile(directory) switch
+        return error switch
         {
             Libc.ENOSPC or Libc.EDQUOT => WriteFault.DiskFull,
             Libc.EIO or Libc.EROFS or Libc.ESTALE or Libc.EUCLEAN => WriteFault.DiskFailed,

@@ -76,7 +76,7 @@ internal sealed class WriteProbe(ServerStorage context, ServerMonitor monitor) :
         }
         else if (_diskCheck is null)
         {
-            _passedAt = new(startedAt);
+            _passedAt = _disk.HasWritten ? new(startedAt) : null;
         }
 
         // It also explains why no WAL is flushed.
