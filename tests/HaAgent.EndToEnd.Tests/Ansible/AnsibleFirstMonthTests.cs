@@ -260,7 +260,7 @@ public sealed class AnsibleFirstMonthTests : IAsyncDisposable
     {
         var host = _site[lost == "node1" ? "node2" : "node1"];
         await host.WaitUntilAsync(
-            $"(haagentctl doctor || true) >~/report; grep '^WARNING: host_down .{lost}' ~/report && grep 'can write  yes .* login succeeds at 4 of 6' ~/report"
+            $"(haagentctl doctor || true) >~/report; grep '^WARNING: host_down .{lost}' ~/report && grep 'can write  yes .* login succeeded at 4 of 6' ~/report"
         );
         await host.WaitUntilAsync("(haagentctl doctor -f json || true) | grep 'systemctl start etcd'");
     }

@@ -95,10 +95,6 @@ public class DoctorClientPathTests : DoctorTestBase
         await node.StopAsync(LongTimeout);
         node.Start();
 
-        await Eventually.HoldsAsync("the address accepts connections", LongTimeout, async () =>
-            (await WaitForOnlyProblemsAsync()).Problems.Any(line =>
-                line.StartsWith("ok floating_ip_not_listening", StringComparison.Ordinal)
-            )
-        );
+        await WaitForAsync(result => result.GetAnswer("writes") == "yes" ? [] : ["the address accepts connections"]);
     }
 }

@@ -61,7 +61,6 @@ public class HostFindingTests : DoctorTestBase
             "tls_off .*REST API",
             "tls_off .*PostgreSQL"
         );
-        Assert.Equal("no", report.GetAnswer("security"));
         Assert.DoesNotMatch("warning (trust_authentication|api_open)", $"{report}");
         await WaitForProblemsOfCheckAsync("timing_blocked", []);
         await CutOffAsync(network, leader, replica);

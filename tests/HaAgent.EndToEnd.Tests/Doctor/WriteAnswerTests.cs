@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using Npgsql;
@@ -10,7 +11,7 @@ public class WriteAnswerTests : DoctorTestBase
     [Fact]
     public async Task AgreesWithAClient_WhenLoginsFailOrStatementsWait()
     {
-        var leader = await StartAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
+        var leader = await StartWithAddressAsync();
         await leader.QueryAsync($"CREATE ROLE app LOGIN PASSWORD 'app'; GRANT ALL ON {WriterClient.Table} TO app");
         await using var writer = WriterClient.StartOnEach(
             [$"{leader.ConnectionString};Username=app;Password=app;Command Timeout=120"],
@@ -45,7 +46,7 @@ public class WriteAnswerTests : DoctorTestBase
     [Fact]
     public async Task DoesNotAnswerNo_WhenAStrangerKeepsFailingAfterTheLastCommits()
     {
-        var leader = await StartAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
+        var leader = await StartWithAddressAsync();
         await WaitForOnlyProblemsAsync();
         await leader.QueryAsync("DO $$BEGIN FOR n IN 1..9 LOOP PERFORM txid_current(); COMMIT; END LOOP; END$$");
 
@@ -56,6 +57,15 @@ public class WriteAnswerTests : DoctorTestBase
 
         var report = await WaitForProblemsAsync("warning logins_refused");
         Assert.Equal((1, "at_risk"), (report.ExitCode, report.GetAnswer("writes")));
+    }
+
+    private async Task<TestNode> StartWithAddressAsync()
+    {
+        var leader = await StartAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
+        var address = $"{leader.Configuration.Address}:{leader.Configuration.PostgresPort}";
+        Reload(leader, leader.Configuration.WithSetting("haagent.client_addresses", new JsonArray(address)));
+        await WaitForAsync(report => report.GetAnswer("writes") == "yes" ? [] : ["the address is checked"]);
+        return leader;
     }
 
     private async Task QueueMigrationBehindDumpAsync(TestNode leader, AnswerWitness answers)

@@ -238,7 +238,7 @@ public abstract class DeploymentTestBase(string example) : IAsyncLifetime
             var json = await Servers.First().RunAsync("haagentctl doctor --format json || true");
             var report = DoctorResult.Parse(exitCode: 0, json);
             TestContext.Current.TestOutputHelper?.WriteLine($"{report}");
-            return report.Faults.Count == 0 && report.GetAnswer("writes") == "yes";
+            return report.Faults.Count == 0 && report.GetAnswer("writes") is "yes" or "unknown";
         });
 
     protected void RecordWriteGap(string fault, long since) =>

@@ -25,8 +25,7 @@ public sealed class WebPageTests : ClusterTestBase
         var replicas = Cluster.Nodes.Where(node => node != leader).ToList();
         var (host, candidate) = (replicas[0], replicas[1]);
         await browser.OpenAsync(host.Configuration.WebUrl!);
-        var dcsName = Cluster.Dcs.Kind.GetName();
-        await browser.WaitForTextAsync("#answer-failover", $"At risk {dcsName} has fewer than three servers");
+        await browser.WaitForTextAsync("#answer-failover", "Unknown a standby on the leader's host does not count");
         await browser.WaitForTextAsync("#standbys", "2 of 2 streaming");
         await browser.WaitForTextAsync("#lag .legend", candidate.Name);
         await browser.WaitForTextAsync("#config h3 + .settings dd", "fast 5 s");
@@ -49,7 +48,7 @@ public sealed class WebPageTests : ClusterTestBase
         await host.KillHostAsync();
         await browser.WaitForTextAsync(".banners", "This page is stale");
         Assert.Equal("State unknown", await browser.GetTextAsync("#health"));
-        Assert.Equal("Unknown Unknown Unknown Unknown", await browser.GetTextAsync(".answer .figure-value"));
+        Assert.Equal("Unknown Unknown Unknown", await browser.GetTextAsync(".answer .figure-value"));
         Assert.Empty(browser.Faults);
     }
 
@@ -104,7 +103,7 @@ public sealed class WebPageTests : ClusterTestBase
         const string GetVerdict = """
             async (question, answer, severity, ageMs) => {
               const { getVerdict } = await import("/scripts/health.js");
-              const answers = [{ question: "security", answer: "yes", severity: "ok" }, { question, answer, severity }];
+              const answers = [{ question: "failover", answer: "yes", severity: "ok" }, { question, answer, severity }];
               const cluster = { why: { health: { status: severity, answers, problems: [], silenced: [] } } };
               return getVerdict({ cluster, connectionError: null, receivedAt: Date.now() - ageMs }).text;
             }
@@ -113,6 +112,7 @@ public sealed class WebPageTests : ClusterTestBase
         Assert.Equal("Healthy", await GetAsync("writes", "yes"));
         Assert.Equal("State unknown", await GetAsync("writes", "yes", ageMs: 60_000));
         Assert.Equal("Not fully checked", await GetAsync("restore", "unknown", severity: "unknown"));
+        Assert.Equal("Running, with unknown answers", await GetAsync("restore", "unknown"));
         Assert.Equal("Running, with silenced findings", await GetAsync("restore", "no"));
         Assert.Equal("Applications cannot write", await GetAsync("writes", "no"));
 
