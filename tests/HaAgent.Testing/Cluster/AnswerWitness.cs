@@ -5,7 +5,7 @@ namespace HaAgent.Testing.Cluster;
 /// <summary>Compares doctor's answer "Applications can write" with a client that really writes.</summary>
 /// <remarks>
 /// An answer is wrong if the client has experienced the opposite from one check interval before the question until the
-/// answer. "At risk" counts as yes, and "unknown" claims nothing.
+/// answer. "At risk" and "unknown" claim neither: an error in the log may be that of a stranger.
 /// </remarks>
 public sealed class AnswerWitness : IAsyncDisposable
 {
@@ -50,7 +50,7 @@ public sealed class AnswerWitness : IAsyncDisposable
         return string.Concat(
             from entry in _comparisons
             let answer = entry.Report.GetAnswer("writes")
-            where entry.CouldWrite ? answer == "no" : answer is "yes" or "at_risk"
+            where entry.CouldWrite ? answer == "no" : answer == "yes"
             select $"The answer \"{answer}\" was wrong:\n{entry.Report}\n\n"
         );
     }
