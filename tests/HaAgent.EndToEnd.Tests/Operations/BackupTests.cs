@@ -42,6 +42,48 @@ public class BackupTests : DoctorTestBase
     }
 
     [Fact]
+    public async Task DoesNotAnswerYes_WhenTheListingFailsOrHangsOrTheTestIsOld()
+    {
+        var leader = await StartWithRepositoryAsync(nodes: 1);
+        await leader.QueryAsync("CREATE TABLE t AS SELECT true");
+        await RunAsync("backup create --force");
+        await RunAsync(Verify);
+        await WaitForAnswerAsync("yes");
+
+        var backups = Path.Join(Repository.RootDirectory, "backup");
+        var mode = File.GetUnixFileMode(backups);
+        File.SetUnixFileMode(backups, UnixFileMode.None);
+        await AssertNoYesAsync("the listing fails");
+        File.SetUnixFileMode(backups, mode);
+        await WaitForAnswerAsync("yes");
+
+        // pgBackRest blocks when it opens a FIFO that has no writer.
+        var info = Path.Join(backups, "demo", "backup.info");
+        File.Move(info, $"{info}.saved");
+        (await CommandRunner.RunAsync("mkfifo", ["-m", "666", info], LongTimeout)).EnsureSuccess();
+        await AssertNoYesAsync("the listing hangs");
+        File.Move(info, $"{info}.fifo");
+        File.Move($"{info}.saved", info);
+        (await CommandRunner.RunAsync("sh", ["-c", "cat \"$0\" 1<>\"$0.fifo\"", info], LongTimeout)).EnsureSuccess();
+        await WaitForAnswerAsync("yes");
+
+        Reload(leader, leader.Configuration.WithSetting("haagent.backup.max_age", "1s"));
+        await WaitForAnswerAsync("unknown");
+
+        Task WaitForAnswerAsync(string answer) =>
+            WaitForAsync(report => report.GetAnswer("restore") == answer ? [] : [answer]);
+
+        async Task AssertNoYesAsync(string fault)
+        {
+            var report = DoctorResult.Parse(await Cluster.Ctl.RunAsync(["doctor", "-f", "json"]));
+            TestContext.Current.TestOutputHelper?.WriteLine(
+                $"{fault}: {report.GetAnswer("restore")}: {report.GetReason("restore")}"
+            );
+            Assert.True(report.GetAnswer("restore") is "no" or "unknown", $"{fault}:\n{report}");
+        }
+    }
+
+    [Fact]
     public async Task HoldsTheExpiryAfterAFailedTest_AcrossALeaderChangeAndARestart()
     {
         var leader = await StartWithRepositoryAsync(nodes: 2);
