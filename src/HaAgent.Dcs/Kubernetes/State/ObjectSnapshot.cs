@@ -92,7 +92,7 @@ internal sealed record ObjectSnapshot(KubernetesOptions Options)
             return next;
         }
 
-        var observation = new Observation(now, ttl, Options.Self, next.Pods, next.Objects);
+        var observation = new WatchContext(now, ttl, Options.Self, next.Pods, next.Objects);
 
         // The status of a cluster that was removed must not return with its lock.
         var lastLock = next[StateObject.Config].Exists ? Lock : Lock.WithoutOtherRecords();

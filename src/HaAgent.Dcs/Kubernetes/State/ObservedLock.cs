@@ -8,7 +8,7 @@ namespace HaAgent.Dcs.Kubernetes.State;
 
 /// <summary>The Pods and the objects after a change, and the time at which this process received it.</summary>
 /// <param name="Ttl">This process's own <c>ttl</c>, for records that have none.</param>
-internal sealed record Observation(Instant At, TimeSpan Ttl, NodeName Self, ObjectSet Pods, ObjectSet Objects);
+internal sealed record WatchContext(Instant At, TimeSpan Ttl, NodeName Self, ObjectSet Pods, ObjectSet Objects);
 
 /// <summary>
 /// The leader record, and when it expires on this process's clock: one <c>ttl</c> after this process first saw it.
@@ -72,7 +72,7 @@ internal sealed record ObservedLock(ImmutableDictionary<string, string> Annotati
             Annotations = Annotations.RemoveRange(Annotations.Keys.Except(Fields)),
         };
 
-    public ObservedLock Observe(ApiObject stored, Observation observation)
+    public ObservedLock Observe(ApiObject stored, WatchContext observation)
     {
         // The deletion of the object does not stop the holder, which may even have renewed the lock just before.
         var isMissing = (stored[RenewTime] ?? stored[Leader]) is null;

@@ -38,7 +38,7 @@ internal sealed record ObservedMember(ApiObject Pod, string Json, LeaseStamp? St
         ObservedMember? previous,
         ObservedLock leader,
         bool isInherited,
-        Observation observation
+        WatchContext observation
     )
     {
         var unchanged = previous?.Digest == Digest ? previous : null;

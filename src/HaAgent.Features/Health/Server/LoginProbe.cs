@@ -34,7 +34,7 @@ public sealed class LoginProbe
     /// <summary>
     /// Opens a new session on the local server, because open sessions do not notice that logins fail.
     /// </summary>
-    /// <returns>The fault as it applies to a leader; null if there is none, or the server is starting or stopping.</returns>
+    /// <returns>The fault as it applies to a leader; null without one, or during a start or a stop.</returns>
     public async Task<Finding?> CheckLocalAsync()
     {
         try
