@@ -158,6 +158,7 @@ internal static class CauseLinks
             ClientLogin,
             CommitsWaiting,
             NotStreaming,
+            UpstreamUnreachable,
         ],
         [PromotionDelayed] = [NoPrimary, NotCandidate],
         [StartFailed] = [ServerDown],

@@ -83,7 +83,9 @@ internal sealed partial class LogClassifier
             where
                 rule.Kind != FindingCatalog.ServerCrashed || now <= matches[^1].At + (CrashRecoveryTime * matches.Count)
             where rule.Condition == LogCondition.Once || now < matches[^1].At + MaxPause
-            select (Rule: rule, matches.Count, matches[^1].At, matches[^1].Text);
+            // A PANIC names the cause of the crash that is logged after it.
+            let panic = matches.FindLast(match => match.Text.StartsWith("PANIC:", StringComparison.Ordinal)).Text
+            select (Rule: rule, matches.Count, matches[^1].At, Text: panic ?? matches[^1].Text);
 
         // A replica that cannot connect also logs the end of its own WAL, so only the first reason counts.
         return from found in current.DistinctBy(found =>
