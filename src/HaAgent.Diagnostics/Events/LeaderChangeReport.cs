@@ -54,10 +54,12 @@ public static class LeaderChangeReport
 
     /// <summary>
     /// A stopped agent, as in an evicted Pod, releases the lock and exits, which can be before the next leader asks for
-    /// its account. An agent that steps down after a fault keeps running, and an agent that dies releases nothing.
+    /// its account. One that has been restarted has no account. An agent that steps down after a fault gives its
+    /// account, Patroni then still responds, and an agent that dies releases nothing.
     /// </summary>
     private static bool WasAgentStopped(Takeover takeover, TakeoverFindings findings) =>
-        takeover is { Loss.Cause: LockEndCause.Released, Request: null } && findings.Failure is not null;
+        takeover is { Loss.Cause: LockEndCause.Released, Request: null }
+        && (findings.Failure is not null || takeover.Previous?.RunsHaAgent == true);
 
     private static bool IsUnplanned(Takeover takeover) =>
         takeover is { Previous: not null, HasKeptLock: false }

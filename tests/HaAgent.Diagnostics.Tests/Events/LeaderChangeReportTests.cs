@@ -93,7 +93,7 @@ public class LeaderChangeReportTests
     [Theory]
     [InlineData(LockEndCause.Released, PeerFailure.Refused, "handover")]
     [InlineData(LockEndCause.Released, PeerFailure.TimedOut, "handover")] // The address of the Pod is gone.
-    [InlineData(LockEndCause.Released, null, "failover")]
+    [InlineData(LockEndCause.Released, null, "handover")] // The agent has been restarted.
     [InlineData(LockEndCause.Expired, PeerFailure.Refused, "failover")]
     public void ReportsNoFailover_WhenAgentHasReleasedLockAndExited(
         LockEndCause cause,
@@ -107,6 +107,18 @@ public class LeaderChangeReportTests
 
         Assert.StartsWith($"{kind} from a to b", change.Message, StringComparison.Ordinal);
         Assert.Equal(kind == "failover", change.Warning);
+    }
+
+    [Fact]
+    public void ReportsFailover_WhenPatroniHasReleasedLockAndStillResponds()
+    {
+        var takeover = AfterExpiry with
+        {
+            Previous = AfterExpiry.Previous! with { RunsHaAgent = false },
+            Loss = new(At(-20), new("a"), LockEndCause.Released, RevokedLeaseEnd: null),
+        };
+
+        Assert.True(LeaderChangeReport.Complete(Draft, takeover, Promoted).Warning);
     }
 
     [Theory]
