@@ -13,6 +13,7 @@ public class DataRemovalTests
         "DivergedWalArchive",
         "DivergedWalSaver",
         "KeptWalDirectory",
+        "LaterTablespaces",
         "ParameterDryRun",
         "PrivateServer",
         "RestoredDatabases",

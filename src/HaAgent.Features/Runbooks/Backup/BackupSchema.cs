@@ -41,6 +41,6 @@ public static class BackupSchema
     /// <value>the parent of the data directory</value>
     public static readonly Setting<string?> ScratchDirectory = Section.Optional("scratch_dir", AbsolutePath);
 
-    /// <summary>The age at which the last backup becomes a finding, and an unscheduled restore test is too old.</summary>
+    /// <summary>The age at which the last backup, or an unscheduled restore test, is too old.</summary>
     public static readonly Setting<TimeSpan> MaxAge = Section.Add("max_age", Duration(1, int.MaxValue), "8d");
 }

@@ -67,7 +67,7 @@ public sealed record BackupVerdict(BackupInfo Backup)
     internal ArchiveListing? Archive { get; init; }
 }
 
-/// <summary>What the listings of the repository show. They can disprove that a restore works, but not prove it.</summary>
+/// <summary>What the repository's listings show. They cannot prove that a restore works.</summary>
 /// <param name="Latest">The backups in the cluster's history, from the newest to the first usable one.</param>
 /// <param name="Tested">The backup of the last restore test; null if it is not listed.</param>
 /// <param name="Failure">Why a listing has failed; null if none has.</param>

@@ -19,7 +19,7 @@ internal static class DiskSpace
         }
     }
 
-    /// <summary>Like <see cref="Require"/>, but returns the problem as a clause; null if there is enough space.</summary>
+    /// <summary>Like <see cref="Require"/>, but returns the problem as a clause; null if there is none.</summary>
     public static string? FindShortage(long bytes, string[] paths)
     {
         var directories = paths

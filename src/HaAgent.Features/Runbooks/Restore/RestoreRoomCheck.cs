@@ -54,7 +54,7 @@ internal sealed class RestoreRoomCheck(ServerClient postgres, TimeProvider clock
         return
         [
             FindingCatalog.RestoreNoRoom.Warning(
-                "haagentctl restore has no room for a second copy of the data",
+                "a restore in place has no room for a second copy of the data",
                 shortage,
                 "Enlarge the volume. Until then, a restore must replace the data directories: see docs/operate/restore.md#create-the-cluster-again-from-a-backup.",
                 command: null

@@ -170,7 +170,7 @@ internal sealed class RestoredDatabases(PrivateServer server, SqlSession session
         UnixFileSystem.FsyncDirectory(directory);
     }
 
-    /// <summary>Needs no login, which a database may not allow. The file that it reads begins with a constant.</summary>
+    /// <summary>Needs no login, which a database may not allow. An intact map begins with a constant.</summary>
     private bool IsZeroed(string database, string tablespace)
     {
         var link = Path.Join(server.Data, "pg_tblspc", tablespace);

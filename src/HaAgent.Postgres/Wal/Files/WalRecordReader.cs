@@ -139,8 +139,8 @@ internal sealed class WalRecordReader(WalPageReader wal)
     }
 
     /// <summary>
-    /// Returns the end of a header that turns the record at an LSN into <c>XLOG_NOOP</c>, and where to write it. Returns
-    /// null if the record is incomplete or invalid.
+    /// Returns the end of a header that turns the record at an LSN into <c>XLOG_NOOP</c>, and where to write it.
+    /// Returns null if the record is incomplete or invalid.
     /// </summary>
     public (ulong Lsn, byte[] Bytes)? GetNoOpChange(Lsn position)
     {

@@ -360,7 +360,8 @@ public class DamagedRepositoryTests
             _ => "succeeds",
         };
         var order = testsAgain ? "tested after the damage" : "tested before the damage";
-        return $"{order}, {(isRestorable ? "all rows come back" : "rows are lost")}, doctor: {doctor.Answer}, restore {restore}";
+        var truth = isRestorable ? "all rows come back" : "rows are lost";
+        return $"{order}, {truth}, doctor: {doctor.Answer}, restore {restore}";
     }
 
     /// <returns>The path of the damaged file in the repository.</returns>
