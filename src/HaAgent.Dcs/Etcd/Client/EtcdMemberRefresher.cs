@@ -1,5 +1,4 @@
 using Etcdserverpb;
-using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Model.Values;
 
