@@ -105,9 +105,12 @@ public static class ClusterSources
         var successors = failover.Successors;
         if (successors.IsEmpty)
         {
-            return NotObserved.NotConfigured(
+            // A cluster on one host is a trial. Any other is meant to survive the loss of a host, and would not.
+            return new NotObserved(
                 $"a standby on the leader's host does not count ({string.Join(", ", neighbors)}), and no other would be promoted",
-                "Run each member on its own host or Kubernetes node."
+                "Run each member on its own host or Kubernetes node.",
+                Command: null,
+                IsAlarm: survey.Followers.Except(neighbors).Any()
             );
         }
 

@@ -15,7 +15,7 @@ public abstract record SourceReading
 /// <summary>The thing that a question asks about was seen to work. Nothing else leads to the answer "yes".</summary>
 /// <param name="Seen">What was seen, as a clause without a final period. It is readable without authentication.</param>
 /// <param name="AgeSeconds">
-/// How long ago. Whoever holds the observation adds that time on its own clock, so no clocks of two hosts are compared.
+/// How long ago. Each receiver adds the time since then on its own clock, so no clocks of two hosts are compared.
 /// </param>
 /// <param name="MaxAgeSeconds">The age after which the observation is stale, and the answer is "unknown".</param>
 public sealed record Observation(string Seen, double AgeSeconds, double MaxAgeSeconds) : SourceReading

@@ -137,7 +137,7 @@ public class ClusterSourcesTests
         var survey = Create(AllSeen, Given.Primary().WithSyncStandbys(0, "b"));
 
         Assert.Equal(AnswerKind.Yes, Ask(survey, Question.Failover).Answer);
-        AssertUnknown(survey.OnHost("b", "host-a"), Question.Failover, Severity.Ok);
+        AssertUnknown(survey.OnHost("b", "host-a"), Question.Failover, Severity.Unknown);
     }
 
     private static ClusterSurvey Create(MemberReadings readings, Given? given = null) =>
