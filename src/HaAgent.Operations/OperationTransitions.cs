@@ -184,13 +184,13 @@ public static class OperationTransitions
                 VerifyError = null,
                 VerifyObstacle = null,
             },
-            { NeedsInspection: true } => record with { VerifyError = error, VerifyObstacle = null },
             { IsRestoreFailure: true } => record with
             {
                 RestoreFailedAt = record.RestoreFailedAt ?? operation.StartedAt,
                 VerifyError = error,
                 VerifyObstacle = null,
             },
+            { NeedsInspection: true } => record with { VerifyError = error, VerifyObstacle = null },
 
             // A lack of scratch space, for example, proves nothing about the backups.
             _ => record with { VerifyObstacle = error },

@@ -205,7 +205,7 @@ public sealed class TrialRestore
             var databases = new RestoredDatabases(_server, session, cancellationToken);
             if (StepOutcome.Join(await databases.FindDefectsAsync(includeDropped: false)) is { } defects)
             {
-                throw new StepFailedException(PrintableText.Excerpt(defects, 500));
+                throw new StepFailedException(PrintableText.Excerpt(defects, 500)) { IsRestoreFailure = true };
             }
 
             var rows = await session.QueryAsync("SELECT pg_last_wal_replay_lsn()::text");

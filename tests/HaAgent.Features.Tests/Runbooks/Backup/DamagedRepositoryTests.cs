@@ -125,7 +125,9 @@ public class DamagedRepositoryTests
         await File.AppendAllTextAsync(Path.Join(root, "pgbackrest.conf"), $"\n{line}\n", Cancellation);
         await sample.BackUpAsync(BackupType.Full);
 
-        Assert.Contains(defect, (await sample.TestRestoreAsync()).Error, StringComparison.Ordinal);
+        var test = await sample.TestRestoreAsync();
+        Assert.Contains(defect, test.Error, StringComparison.Ordinal);
+        Assert.True(test.IsRestoreFailure, "The failure must hold the expiry of the older backups.");
         Assert.Equal(AnswerKind.No, (await sample.AskDoctorAsync()).Answer);
         var (restored, _) = await sample.RestoreAsync(End);
         Assert.True(restored.NeedsInspection, restored.ToString());
