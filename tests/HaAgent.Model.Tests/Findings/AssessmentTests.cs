@@ -110,9 +110,9 @@ public class AssessmentTests
     public void AnswersInOneShortSentence()
     {
         var health = Assess(
-            Warn(DiskSpace, "a"),
-            Warn(DiskSpace, "b"),
             Warn(DiskFull, "a"),
+            Warn(DiskFull, "b"),
+            Warn(DiskSpace, "a"),
             Warn(ClockSkew, "a") with
             {
                 Cause = new string('x', 400),
