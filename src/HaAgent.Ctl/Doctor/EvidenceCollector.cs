@@ -64,15 +64,16 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
             .. MemberComparison.CompareParameters(members),
             .. MemberComparison.CompareHbaRules(members),
         ];
+        var sources = survey is null
+            ? ClusterSources.ReadWithoutDcs(reports)
+            : ClusterSources.Read(survey with { Reports = reports });
         return new(
             context.Clock.GetUtcNow(),
             survey,
             error,
             members,
             [.. findings.Select(finding => context.Platform.Adapt(finding, scope))],
-            survey is null
-                ? ClusterSources.ReadWithoutDcs(reports)
-                : ClusterSources.Read(survey with { Reports = reports })
+            context.Platform.Adapt(sources, scope)
         );
     }
 

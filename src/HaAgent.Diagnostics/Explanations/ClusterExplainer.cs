@@ -50,7 +50,7 @@ public static class ClusterExplainer
             Summary = SummarizeWithoutDcs(reports),
             Forecast = "No election can be predicted. A member that cannot reach the DCS is not promoted.",
             Health = Assessment.Create(
-                ClusterSources.ReadWithoutDcs(reports),
+                platform.Adapt(ClusterSources.ReadWithoutDcs(reports), scope),
                 ClusterFindings.FindWithoutDcs(scope, error, reports).Select(finding => platform.Adapt(finding, scope)),
                 []
             ),

@@ -12,7 +12,7 @@ public static class ClusterFindings
 {
     public static Assessment Assess(ClusterSurvey survey) =>
         Assessment.Create(
-            ClusterSources.Read(survey),
+            survey.Settings.Platform.Adapt(ClusterSources.Read(survey), survey.Scope),
             Find(survey).Select(finding => survey.Settings.Platform.Adapt(finding, survey.Scope)),
             survey.Settings.SilencedFindings
         );

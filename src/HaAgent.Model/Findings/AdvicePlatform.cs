@@ -10,35 +10,45 @@ public readonly record struct AdvicePlatform(bool IsContainer, string? Kubernete
     public string? CtlOptions { get; init; }
 
     /// <summary>Replaces the command with one that works on this platform, and with the operator's options.</summary>
-    public Finding Adapt(Finding finding, string scope) => AddCtlOptions(AdaptHostCommand(finding, scope));
+    public Finding Adapt(Finding finding, string scope) =>
+        finding with
+        {
+            Command = AdaptCommand(finding.Command, finding.Member, scope),
+        };
 
-    private Finding AddCtlOptions(Finding finding)
+    /// <summary>Does the same for the commands of unknown answers.</summary>
+    public AnswerSources Adapt(AnswerSources sources, string scope) =>
+        new(Adapt(sources.Writes, scope), Adapt(sources.Failover, scope), Adapt(sources.Restore, scope));
+
+    private SourceReading Adapt(SourceReading reading, string scope) =>
+        reading is NotObserved gap ? gap with { Command = AdaptCommand(gap.Command, member: null, scope) } : reading;
+
+    private string? AdaptCommand(string? command, string? member, string scope) =>
+        AddCtlOptions(AdaptHostCommand(command, member, scope));
+
+    private string? AddCtlOptions(string? command)
     {
         const string Program = "haagentctl ";
-        if (finding.Command?.StartsWith(Program, StringComparison.Ordinal) != true || string.IsNullOrEmpty(CtlOptions))
+        if (command?.StartsWith(Program, StringComparison.Ordinal) != true || string.IsNullOrEmpty(CtlOptions))
         {
-            return finding;
+            return command;
         }
 
-        return finding with
-        {
-            Command = finding.Command.Insert(Program.Length, $"{CtlOptions} "),
-        };
+        return command.Insert(Program.Length, $"{CtlOptions} ");
     }
 
-    private Finding AdaptHostCommand(Finding finding, string scope)
+    private string? AdaptHostCommand(string? command, string? member, string scope)
     {
-        var isForHost = finding.Command?.Split(' ')[0] is not (null or "haagentctl" or "kubectl");
-        var runsInPod = isForHost && KubernetesNamespace is not null && finding.Member is not null;
-        if (!IsContainer || !(runsInPod || AdviceCommands.NeedsSystemd(finding.Command)))
+        var isForHost = command?.Split(' ')[0] is not (null or "haagentctl" or "kubectl");
+        var runsInPod = isForHost && KubernetesNamespace is not null && member is not null;
+        if (!IsContainer || !(runsInPod || AdviceCommands.NeedsSystemd(command)))
         {
-            return finding;
+            return command;
         }
 
         // A member whose key has expired may be known only by the name of its slot.
-        var command = KubernetesNamespace is null
+        return KubernetesNamespace is null
             ? new AdviceCommands(scope, NodeName.None).Events()
-            : AdviceCommands.ToKubectl(finding.Command, KubernetesNamespace, finding.Member?.Replace('_', '-'));
-        return finding with { Command = command };
+            : AdviceCommands.ToKubectl(command, KubernetesNamespace, member?.Replace('_', '-'));
     }
 }

@@ -52,6 +52,18 @@ public class DoctorCommandTests
         Assert.EndsWith("restored    unknown  no test\n  advice   Run one.\n  run      verify\n", result.Out, Ordinal);
     }
 
+    [Fact]
+    public async Task AddsTheOperatorsOptions_ToTheCommandOfAnUnknownAnswer()
+    {
+        var gap = NotObserved.NotConfigured("no test", "Run one.", "haagentctl backup verify batman");
+        var json = JsonSerializer.SerializeToNode(new() { RestoreTest = gap }, DoctorJson.Default.MemberReadings)!;
+        _leader["readings"]!["restore_test"] = json["restore_test"]!.DeepClone();
+
+        var result = await RunCtlAsync("-k", "doctor", "batman");
+
+        Assert.EndsWith("  run      haagentctl -k backup verify batman\n", result.Out, Ordinal);
+    }
+
     [Theory]
     [InlineData("""{"write_probe": {"seen": "it worked"}}""")]
     [InlineData("""{"write_probe": {"kind": "observed", "seen": "it worked"}}""")]
@@ -307,7 +319,9 @@ public class DoctorCommandTests
         return DoctorResult.Parse(result.ExitCode, result.Out);
     }
 
-    private async Task<CtlRunResult> RunAsync(params string[] options)
+    private Task<CtlRunResult> RunAsync(params string[] options) => RunCtlAsync(["doctor", "batman", .. options]);
+
+    private async Task<CtlRunResult> RunCtlAsync(params string[] arguments)
     {
         await using var leader = StartMember(_leader, Diagnosis());
         await using var replica = StartMember(_replica, _diagnosis);
@@ -315,6 +329,6 @@ public class DoctorCommandTests
         _dcs["members/n1"] = SampleClusters.ReplicaMemberJson("10.0.0.2", replica.Url);
 
         var ctl = new InProcessCtl(_dcs) { Clock = new NoTimeoutClock() };
-        return await ctl.RunAsync(["doctor", "batman", .. options]);
+        return await ctl.RunAsync(arguments);
     }
 }
