@@ -20,7 +20,7 @@ public sealed record ClusterExplanation
     /// <summary>One sentence on a spent fast exchange of a standby; null if the leader may make one.</summary>
     public string? StandbyExchange { get; init; }
 
-    /// <summary>The answers to the four questions, and the findings.</summary>
+    /// <summary>The answers to the three questions, and the findings.</summary>
     public required Assessment Health { get; init; }
 
     /// <summary>Clauses on the running operation and on the drained members.</summary>
