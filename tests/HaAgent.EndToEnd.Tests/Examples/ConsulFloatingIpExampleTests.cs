@@ -25,7 +25,7 @@ public class ConsulFloatingIpExampleTests() : DeploymentTestBase("consul-floatin
             await pooler.RunAsync("systemctl start pgbouncer");
         }
 
-        await StopClientsAndAssertSafetyAsync();
+        await StopClientsAndAssertSafetyAsync(writesAnswer: "yes");
     }
 
     private async Task AssertAddressAndServiceFollowLeaderAsync(string connectionString)

@@ -210,9 +210,12 @@ public abstract class DeploymentTestBase(string example) : IAsyncLifetime
     /// Stops the clients. Asserts that two servers never accepted writes at the same time, and that every server has
     /// the acknowledged rows.
     /// </summary>
-    protected async Task StopClientsAndAssertSafetyAsync()
+    /// <param name="writesAnswer">
+    /// What doctor must answer about writes: "unknown" if the example does not name the applications' address.
+    /// </param>
+    protected async Task StopClientsAndAssertSafetyAsync(string writesAnswer)
     {
-        await WaitUntilDoctorFindsNoFaultAsync();
+        await WaitUntilDoctorFindsNoFaultAsync(writesAnswer);
         await WaitUntilReplicatedAsync();
         await Application.StopAsync();
         await _witness!.StopAsync();
@@ -232,13 +235,13 @@ public abstract class DeploymentTestBase(string example) : IAsyncLifetime
     }
 
     /// <summary>A deployment may have warnings about its setup, such as the lack of TLS, but no fault.</summary>
-    private Task<TimeSpan> WaitUntilDoctorFindsNoFaultAsync() =>
-        Eventually.HoldsAsync("haagentctl doctor finds no fault", Timeout, async () =>
+    private Task<TimeSpan> WaitUntilDoctorFindsNoFaultAsync(string writesAnswer) =>
+        Eventually.HoldsAsync($"doctor finds no fault, and answers {writesAnswer} about writes", Timeout, async () =>
         {
             var json = await Servers.First().RunAsync("haagentctl doctor --format json || true");
             var report = DoctorResult.Parse(exitCode: 0, json);
             TestContext.Current.TestOutputHelper?.WriteLine($"{report}");
-            return report.Faults.Count == 0 && report.GetAnswer("writes") is "yes" or "unknown";
+            return report.Faults.Count == 0 && report.GetAnswer("writes") == writesAnswer;
         });
 
     protected void RecordWriteGap(string fault, long since) =>

@@ -12,7 +12,7 @@ public class HaProxyKeepalivedExampleTests() : DeploymentTestBase("haproxy-keepa
         await KillActiveProxyAsync();
 
         await SwitchOverWithPushAsync();
-        await StopClientsAndAssertSafetyAsync();
+        await StopClientsAndAssertSafetyAsync(writesAnswer: "yes");
     }
 
     private async Task SwitchOverWithPushAsync()

@@ -29,7 +29,7 @@ public class MoveToTlsExampleTests() : DeploymentTestBase("haproxy-keepalived")
 
         await WaitForSynchronousStandbyAsync();
         await LoseAndRestoreLeaderHostAsync(mayLoseCommits: false);
-        await StopClientsAndAssertSafetyAsync();
+        await StopClientsAndAssertSafetyAsync(writesAnswer: "unknown");
     }
 
     /// <summary>Synchronous commits and fast health checks expose interruptions that the example would hide.</summary>

@@ -15,7 +15,7 @@ public class PgBouncerPgBackRestExampleTests() : DeploymentTestBase("pgbouncer-p
         await KillLeadersPoolerAsync();
         await LoseAndRestoreLeaderHostAsync(mayLoseCommits: true);
         await KillActiveProxyAsync();
-        await StopClientsAndAssertSafetyAsync();
+        await StopClientsAndAssertSafetyAsync(writesAnswer: "yes");
         await RestoreToPointInTimeAsync();
     }
 

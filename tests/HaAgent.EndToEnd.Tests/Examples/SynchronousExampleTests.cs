@@ -15,7 +15,7 @@ public class SynchronousExampleTests() : DeploymentTestBase("synchronous")
         await KillOnlyProxyAsync();
         await StopBothStandbysAsync();
         await LoseBothStandbyHostsAsync();
-        await StopClientsAndAssertSafetyAsync();
+        await StopClientsAndAssertSafetyAsync(writesAnswer: "unknown");
     }
 
     private async Task AssertOldSettingsAreAcceptedAsync()

@@ -16,7 +16,7 @@ public class TlsExampleTests() : DeploymentTestBase("tls")
         await ReinitializeFromReplicaAsync();
         await LoseAndRestoreLeaderHostAsync(mayLoseCommits: false);
         await KillOnlyProxyAsync();
-        await StopClientsAndAssertSafetyAsync();
+        await StopClientsAndAssertSafetyAsync(writesAnswer: "unknown");
     }
 
     private async Task AssertEveryConnectionNeedsTlsAsync()

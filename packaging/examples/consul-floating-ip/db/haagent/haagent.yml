@@ -50,3 +50,5 @@ haagent:
   floating_ip:
     address: 10.0.0.100
     interface: eth0
+  # haagentctl doctor checks that the applications reach the primary here.
+  client_addresses: [10.0.0.21:6432, 10.0.0.22:6432]

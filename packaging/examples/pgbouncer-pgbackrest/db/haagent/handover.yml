@@ -7,3 +7,5 @@ haagent:
     authentication:
       username: haagent
       password: change-me-pgbouncer
+  # haagentctl doctor checks that the applications reach the primary here.
+  client_addresses: [10.0.0.100:5000]
