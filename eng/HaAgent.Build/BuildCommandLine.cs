@@ -84,7 +84,7 @@ internal static class BuildCommandLine
             CreateVerb("settings", "Regenerate docs/reference/settings.md and the JSON Schema.")
                 .WithAction(_ => suites.WriteSettingsAsync()),
             CreateVerb("man", "Regenerate packaging/man/haagentctl.1.").WithAction(_ => suites.WriteManualPageAsync()),
-            CreateVerb("screenshot", "Regenerate docs/images/web-page.png.")
+            CreateVerb("screenshot", "Regenerate docs/images/web-page.png, as root.")
                 .WithAction(_ => programs.ScreenshotAsync()),
             CreateVerb("format", "Format all C# files.").WithAction(_ => Lint.FormatAsync(cancellation)),
             CreateVerb("clean", "Remove all build output."), // implemented in build.sh

@@ -32,6 +32,11 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
 
     public async Task<int> ScreenshotAsync()
     {
+        if (!await PrivateNetwork.IsAllowedAsync(cancellation))
+        {
+            throw new BuildException("Run this as root. The members of the cluster need network namespaces.");
+        }
+
         await UseNativeProgramsAsync();
 
         // The installed etcd may have a known defect, which the page would report.
