@@ -305,8 +305,8 @@ public static class ClusterFindings
             return FindingCatalog.NoFailoverCandidate.Critical(
                 "the member that would be elected cannot replay the leader's WAL",
                 successors[0].Name.Value,
-                "Replace its data with a base backup of the leader.",
-                survey.GetCommands(successors[0].Name).Reinit(fromLeader: true)
+                "Repair that member.",
+                command: null
             );
         }
 

@@ -34,7 +34,7 @@ public class DoctorLogTests : DoctorTestBase
     }
 
     [Fact]
-    public async Task NamesAndCures_WalThatDoesNotContinueTheReplica()
+    public async Task NamesWalThatDoesNotContinueTheReplica()
     {
         var leader = await StartAsync(Options);
         var replica = Cluster.Nodes.Single(node => node != leader);
@@ -48,8 +48,16 @@ public class DoctorLogTests : DoctorTestBase
         var report = await WaitForCauseAsync("wal_unusable");
         Assert.Equal("no", report.GetAnswer("failover"));
         Assert.Contains("incorrect prev-link", $"{report}", StringComparison.Ordinal);
-        Assert.EndsWith("--from-leader", report.GetCommand("wal_unusable"), StringComparison.Ordinal);
-        await FollowAdviceAsync(report, "wal_unusable", "--force");
+        Assert.Empty(report.GetCommand("wal_unusable"));
+        (
+            await Cluster.Ctl.RunAsync([
+                "reinit",
+                replica.Configuration.Scope,
+                replica.Name,
+                "--from-leader",
+                "--force",
+            ])
+        ).EnsureSuccess();
         await WaitForOnlyProblemsAsync();
         Assert.Equal("0", await replica.QueryAsync("SELECT count(*) FROM later"));
     }

@@ -56,22 +56,11 @@ public sealed class LogChecks
             _context.Now
         );
         return _classifier
-            .GetFindings(member.Commands, _context.Now)
-            .Select(finding => member.IsLeader ? ReplaceReinit(finding, member.Commands) : finding)
+            .GetFindings(_context.Now)
             .Append(CheckLibraries(member, startError))
             .Append(CheckPausedBootstrap())
             .OfType<Finding>();
     }
-
-    /// <summary>The leader of a standby cluster cannot be reinitialized.</summary>
-    private static Finding ReplaceReinit(Finding finding, AdviceCommands commands) =>
-        finding.Command == commands.Reinit(fromLeader: true)
-            ? finding with
-            {
-                Advice = "Supply the WAL with standby_cluster.restore_command, or create the standby cluster again.",
-                Command = null,
-            }
-            : finding;
 
     private List<string> ReadNewLines()
     {

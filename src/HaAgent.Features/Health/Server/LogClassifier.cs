@@ -7,6 +7,7 @@ using HaAgent.Postgres.Connections.Sql;
 namespace HaAgent.Features.Health.Server;
 
 /// <summary>Turns the recent messages of the server into findings. Not thread-safe.</summary>
+/// <remarks>A client can forge a message, so no finding has a command.</remarks>
 internal sealed partial class LogClassifier
 {
     private const int MinRepetitions = 5;
@@ -74,7 +75,7 @@ internal sealed partial class LogClassifier
         }
     }
 
-    public IEnumerable<Finding> GetFindings(AdviceCommands commands, Instant now)
+    public IEnumerable<Finding> GetFindings(Instant now)
     {
         var current =
             from rule in LogRule.All
@@ -95,7 +96,7 @@ internal sealed partial class LogClassifier
                 found.Rule.Cause,
                 $"log messages: {found.Count}, the latest about {(now - found.At).TotalSeconds:0} s ago",
                 found.Rule.Advice,
-                found.Rule.Kind == FindingCatalog.WalUnusable ? commands.Reinit(fromLeader: true) : null
+                command: null
             )
             select finding.WithDetail(found.Text);
     }

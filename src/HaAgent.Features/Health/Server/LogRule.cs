@@ -128,7 +128,7 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
         Kind switch
         {
             _ when Kind == WalUnusable =>
-                "Discard this replica's data, and replace it with a base backup of the leader.",
+                "If the log confirms this and no archive can supply the WAL, reinitialize the replica with --from-leader, which discards its data. A standby cluster must be created again instead.",
             _ when Kind == LoginsRefused => "Compare the client's settings with the role and with pg_hba.conf.",
             _ when Kind == ServerCrashed => "Check the host's memory and disks.",
             _ => "Remove the cause that PostgreSQL's log names.",

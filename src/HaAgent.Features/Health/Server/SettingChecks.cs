@@ -214,22 +214,20 @@ internal static class SettingChecks
 
     private static Finding? JudgeReadOnlyDefault(string target, string sessions, bool affectsAll, CheckedMember member)
     {
-        // A role for reports, or one of several databases, is often read-only on purpose.
+        var cause = $"{ReadOnly} is on for {target}";
+        if (affectsAll)
+        {
+            var command = ResetReadOnly(member, target, sessions);
+            return FindingCatalog.ReadOnly.Critical(cause, ResetAdvice, command);
+        }
+
+        // A role for reports, or one of several databases, is often read-only on purpose. Its user can put the refusals
+        // into the log, so there is no command that would let that user write.
         var areWritesRefused = member.Faults.Any(fault =>
             fault.Kind != FindingCatalog.ReadOnly && fault.Cause.Contains("read-only session", StringComparison.Ordinal)
         );
-        if (!affectsAll && !areWritesRefused)
-        {
-            return null;
-        }
-
-        return FindingCatalog.ReadOnly.Create(
-            affectsAll ? Severity.Critical : Severity.Warning,
-            $"{ReadOnly} is on for {target}",
-            evidence: null,
-            ResetAdvice,
-            ResetReadOnly(member, target, sessions)
-        );
+        const string Advice = "Unless the setting is intended, reset it, and let the clients connect again.";
+        return areWritesRefused ? FindingCatalog.ReadOnly.Warning(cause, Advice, command: null) : null;
     }
 
     private static Finding? JudgeValue(string name, string value, string file, CheckedMember member)

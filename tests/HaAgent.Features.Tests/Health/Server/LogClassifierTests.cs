@@ -97,8 +97,6 @@ public class LogClassifierTests
     private string GetIds(int afterSeconds) =>
         string.Join(
             ' ',
-            _classifier
-                .GetFindings(new("demo", new("a")), Instant.Zero + TimeSpan.FromSeconds(afterSeconds))
-                .Select(finding => finding.Id)
+            _classifier.GetFindings(Instant.Zero + TimeSpan.FromSeconds(afterSeconds)).Select(finding => finding.Id)
         );
 }

@@ -44,19 +44,11 @@ public sealed class ServerCheckerTests : IAsyncLifetime
     {
         await _server.QueryAsync("""CREATE ROLE "a'; b" LOGIN PASSWORD 'x'""");
         await _server.QueryAsync("CREATE DATABASE shop");
-        var refusal = FindingCatalog.QueriesFailing.Warning(
-            "clients keep trying to write in read-only sessions",
-            "",
-            null
-        );
-        _member = _member with { Faults = [refusal] };
         (string Statement, string Expected)[] cases =
         [
             ($"ALTER SYSTEM {ReadOnly} = on", "Critical read_only: .*set by ALTER SYSTEM"),
-            ($"ALTER DATABASE postgres {ReadOnly} = yes", "Warning read_only: .*DATABASE postgres"),
             ($"ALTER DATABASE shop {ReadOnly} = on", "Critical read_only: .*DATABASE shop"),
             ($"ALTER ROLE ALL {ReadOnly} = 1", "Critical read_only: .*ROLE ALL"),
-            ($"ALTER ROLE \"a'; b\" IN DATABASE shop {ReadOnly} = on", "Warning read_only"),
             ("ALTER ROLE \"a'; b\" CONNECTION LIMIT 0", "connections_exhausted: the role a'; b .*0 of 0"),
             ("ALTER DATABASE shop CONNECTION LIMIT 0", "connections_exhausted: the database shop"),
             ("ALTER DATABASE shop ALLOW_CONNECTIONS false", "shop accepts no connections"),
@@ -133,6 +125,21 @@ public sealed class ServerCheckerTests : IAsyncLifetime
         var findings = await new ServerChecker(standby.Server.Storage).CheckActivityAsync(member);
 
         Assert.Contains(findings, finding => finding.Id == "archive_on_source");
+    }
+
+    [Fact]
+    public async Task NamesAReadOnlyRoleWithoutACommand_WhileWritesAreRefused()
+    {
+        await _server.QueryAsync($"CREATE ROLE reports LOGIN; ALTER ROLE reports {ReadOnly} = on");
+        Assert.DoesNotContain(await CheckAsync(), finding => finding.Id == "read_only");
+
+        const string Cause = "clients keep trying to write in read-only sessions";
+        _member = _member with { Faults = [FindingCatalog.QueriesFailing.Warning(Cause, "", command: null)] };
+
+        var finding = Assert.Single(await CheckAsync(), finding => finding.Id == "read_only");
+        Assert.Equal(Severity.Warning, finding.Severity);
+        Assert.EndsWith("ROLE reports", finding.Cause, StringComparison.Ordinal);
+        Assert.Null(finding.Command);
     }
 
     [Fact]
