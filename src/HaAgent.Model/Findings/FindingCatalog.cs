@@ -99,7 +99,6 @@ public static class FindingCatalog
     public static readonly FindingKind ArchiveLag = Add("archive_lag", Restore);
     public static readonly FindingKind ArchiveOff = Add("archive_off", Restore, Setup | Decisive);
     public static readonly FindingKind ArchiveSuspended = Add("archive_suspended", Restore, Shared | Decisive);
-    public static readonly FindingKind ArchiveOnSource = Add("archive_on_source", Restore, Setup);
     public static readonly FindingKind LocalSubscription = Add("subscription_not_synchronous", Failover, Setup);
     public static readonly FindingKind DurabilityOff = Add("durability_off", Restore, Setup);
 

@@ -147,11 +147,9 @@ internal static partial class StorageChecks
         {
             { IsLeader: false } or { Configuration.IsArchivingSuspended: true } => null,
             _ when hasReceiver => null,
-            { IsInStandbyCluster: true } => FindingCatalog.ArchiveOnSource.Warning(
-                "this standby cluster archives no WAL, so a restore depends on the archive of its source",
-                "Check the source's archive and silence this finding, or archive here with archive_mode = always.",
-                command: null
-            ),
+
+            // Its source keeps the archive, and the answer about a restore is "unknown".
+            { IsInStandbyCluster: true } => null,
             _ => FindingCatalog.ArchiveOff.Warning(
                 hasNoOpCommand ? "archive_command discards the WAL" : "WAL is not archived",
                 hasNoOpCommand ? "it reports success without copying a file" : "archive_mode is off",

@@ -116,7 +116,7 @@ public sealed class ServerCheckerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task ReportsAStandbyLeaderThatArchivesNothing()
+    public async Task AcceptsAStandbyLeaderThatArchivesNothing()
     {
         await using var standby = await _server.StartReplicaAsync("b");
         await standby.ProbeAsync();
@@ -124,7 +124,7 @@ public sealed class ServerCheckerTests : IAsyncLifetime
 
         var findings = await new ServerChecker(standby.Server.Storage).CheckActivityAsync(member);
 
-        Assert.Contains(findings, finding => finding.Id == "archive_on_source");
+        Assert.DoesNotContain(findings, finding => finding.Question == Question.Restore);
     }
 
     [Fact]
