@@ -61,7 +61,7 @@ internal sealed class DoctorCommand : CtlCommand
             Examples =
             [
                 new CommandExample("doctor", "Check the cluster named in the configuration file."),
-                new CommandExample("doctor -f json --skip dcs_no_tls", "Silence one finding, and print JSON."),
+                new CommandExample("doctor -f json --skip tls_off", "Silence one finding, and print JSON."),
                 new CommandExample("doctor --bundle", "Also write an archive for a support request."),
             ],
         };

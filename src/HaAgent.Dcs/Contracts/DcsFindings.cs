@@ -132,7 +132,7 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
 
         if (survey.IsUnencrypted)
         {
-            yield return FindingCatalog.DcsNoTls.Warning(
+            yield return FindingCatalog.TlsOff.Warning(
                 $"the connections to {name} do not use TLS",
                 $"Give {name} a certificate, and turn on TLS in the members' configuration files.",
                 command: null

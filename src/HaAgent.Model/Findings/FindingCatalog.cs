@@ -77,7 +77,6 @@ public static class FindingCatalog
     public static readonly FindingKind DcsLatency = Add("dcs_latency", Failover, Risk);
     public static readonly FindingKind DcsNoRedundancy = Add("dcs_no_redundancy", Failover, Setup | Shared);
     public static readonly FindingKind DcsOpen = Add("dcs_open", Security, Setup | Shared);
-    public static readonly FindingKind DcsNoTls = Add("dcs_no_tls", Security, Setup | Shared);
 
     // PostgreSQL's settings, sessions, slots and archive.
     public static readonly FindingKind ReadOnly = Add("read_only", Writes, Indirect);

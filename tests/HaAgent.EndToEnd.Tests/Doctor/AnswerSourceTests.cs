@@ -123,7 +123,7 @@ public class AnswerSourceTests : DoctorTestBase
                 "--skip",
                 "dcs_open",
                 "--skip",
-                "dcs_no_tls",
+                "tls_off",
             ]);
             Log(result.Out);
             return result.ExitCode == 0;

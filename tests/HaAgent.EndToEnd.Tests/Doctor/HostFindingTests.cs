@@ -56,7 +56,7 @@ public class HostFindingTests : DoctorTestBase
         var replica = Cluster[leader.Name == "a" ? "b" : "a"];
         var report = await WaitForOnlyProblemsAsync(
             "dcs_open",
-            "dcs_no_tls",
+            "tls_off .*the connections to",
             "dcs_no_redundancy",
             "tls_off .*REST API",
             "tls_off .*PostgreSQL"
