@@ -21,7 +21,7 @@ public sealed class DcsFindings(string name, DcsSurvey survey)
             .. survey.Availability == DcsAvailability.Available ? CheckServers().Concat(CheckProtection()) : [],
             .. CheckStorage(),
             .. survey.Certificates.SelectMany(certificate =>
-                CertificateValidity.Check($"of {name} at {certificate.Address}", certificate.Expiry, now, command: null)
+                CertificateValidity.Check($"of {name} at {certificate.Address}", certificate.Expiry, now)
             ),
         ];
 

@@ -55,8 +55,6 @@ public sealed class AdviceCommands(string scope, NodeName member)
 
     public static string ShowIpAddresses() => "ip address show";
 
-    public static string ProbeServer(string url) => $"pg_isready -d {ShellArguments.Quote(url)}";
-
     /// <summary>Returns whether a command works only on a host with systemd.</summary>
     public static bool NeedsSystemd(string? command) =>
         command?.Split(' ')[0] is "systemctl" or "journalctl" or "timedatectl";

@@ -10,7 +10,7 @@ public static class CertificateValidity
     private const int CriticalDays = 7;
 
     /// <param name="name">The text that follows "the certificate".</param>
-    public static IEnumerable<Finding> Check(string name, DateTimeOffset expiry, DateTimeOffset now, string? command)
+    public static IEnumerable<Finding> Check(string name, DateTimeOffset expiry, DateTimeOffset now)
     {
         var (days, date) = ((expiry - now).TotalDays, $"valid until {expiry:u}");
         if (days <= 0)
@@ -19,7 +19,7 @@ public static class CertificateValidity
                 $"the certificate {name} has expired",
                 date,
                 Advice,
-                command
+                command: null
             );
         }
         else if (days <= WarningDays)
@@ -29,7 +29,7 @@ public static class CertificateValidity
                 $"the certificate {name} expires soon",
                 date,
                 Advice,
-                command
+                command: null
             );
         }
     }

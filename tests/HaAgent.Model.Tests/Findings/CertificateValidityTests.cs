@@ -13,7 +13,7 @@ public class CertificateValidityTests
     {
         var now = DateTimeOffset.UnixEpoch;
 
-        var findings = CertificateValidity.Check("in a file", now.AddDays(days), now, command: null);
+        var findings = CertificateValidity.Check("in a file", now.AddDays(days), now);
 
         Assert.Equal(expected, string.Join(", ", findings.Select(finding => $"{finding.Severity} {finding.Id}")));
     }

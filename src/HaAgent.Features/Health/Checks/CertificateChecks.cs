@@ -60,7 +60,7 @@ internal sealed class CertificateChecks(ServerClient postgres, TimeProvider cloc
     private static IEnumerable<Finding> CheckExpiry(CertificateInUse file, DateTimeOffset now) =>
         file.Expiry is { } expiry
             ? CertificateValidity
-                .Check($"in {file.Setting}", expiry, now, command: null)
+                .Check($"in {file.Setting}", expiry, now)
                 .Select(finding => finding.WithDetail(file.Path))
             : [];
 

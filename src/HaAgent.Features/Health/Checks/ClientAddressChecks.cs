@@ -82,7 +82,7 @@ internal sealed class ClientAddressChecks(TimeProvider clock)
         {
             var probe = ProbeAsync(address);
             var logins = addresses.Length == 1 ? MinLogins : 1;
-            var fault = await login.CheckAsync(address, logins, check.Commands, clock);
+            var fault = await login.CheckAsync(address, logins, clock);
             return await probe ?? fault;
         }
     }
@@ -125,7 +125,7 @@ internal sealed class ClientAddressChecks(TimeProvider clock)
         var (name, now) = ($"at the applications' address {address}", clock.GetUtcNow());
         var expiry = await ServerCertificateProbe.GetExpiryAsync(new($"postgres://{address}"), tls: null, clock);
         return CertificateValidity
-            .Check(name, expiry ?? DateTimeOffset.MaxValue, now, command: null)
+            .Check(name, expiry ?? DateTimeOffset.MaxValue, now)
             .Select(finding => finding with { Question = expiry <= now ? Question.Writes : Question.Security });
     }
 
@@ -139,7 +139,7 @@ internal sealed class ClientAddressChecks(TimeProvider clock)
                 $"the applications' address {address} does not lead to PostgreSQL",
                 error,
                 "Check the proxy or pooler at this address, its health check of the leader, and the firewall.",
-                AdviceCommands.ProbeServer($"postgres://{address}")
+                command: null
             ) with
             {
                 Host = address.Host,

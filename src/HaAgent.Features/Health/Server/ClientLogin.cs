@@ -14,7 +14,7 @@ public sealed record ClientLogin(UserCredentials User, string Database)
     private const int TimeoutSeconds = 4;
 
     /// <summary>Returns the fault, or null if each of the concurrent logins has got a writable session.</summary>
-    public async Task<Finding?> CheckAsync(SqlAddress address, int logins, AdviceCommands commands, TimeProvider clock)
+    public async Task<Finding?> CheckAsync(SqlAddress address, int logins, TimeProvider clock)
     {
         try
         {
@@ -24,7 +24,7 @@ public sealed record ClientLogin(UserCredentials User, string Database)
                 return FindingCatalog.ClientAddressReplica.Critical(
                     $"the applications' address {address} leads to a read-only replica",
                     "Let the proxy check /primary of the REST API, or point the DNS name or the address to the leader.",
-                    commands.List()
+                    command: null
                 );
             }
 
