@@ -53,7 +53,7 @@ internal static class WebScreenshot
         hosts.Configure("haagent.client_addresses", new JsonArray($"{hosts.Network.FloatingAddress}:{PostgresPort}"));
         hosts.Configure("haagent.client_database", "postgres");
         hosts.Configure("haagent.client_authentication", new JsonObject { ["username"] = "app", ["password"] = "app" });
-        foreach (var id in new[] { "dcs_open", "dcs_no_tls", "tls_off" })
+        foreach (var id in new[] { "dcs_open", "tls_off" })
         {
             hosts.Configure($"bootstrap.dcs.haagent.silence.{id}", "the network is private");
         }
