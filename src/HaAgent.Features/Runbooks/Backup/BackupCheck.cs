@@ -1,7 +1,6 @@
 using HaAgent.Features.Health.Scheduling;
 using HaAgent.Hosting.Rest.Metrics;
 using HaAgent.Hosting.Settings;
-using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;

@@ -45,9 +45,10 @@ public sealed class TrialRestore
         _server = new(context, Path.Join(_root, "data"));
     }
 
-    /// <summary>Checks that the latest backup is usable, and that there is room for it. Changes nothing.</summary>
-    /// <returns>The latest backup.</returns>
-    public async Task<BackupInfo> CheckAsync(CancellationToken cancellationToken)
+    /// <summary>Checks that there is a backup, and room to restore it. Changes nothing.</summary>
+    /// <returns>What the listing shows about the latest backup.</returns>
+    /// <remarks>A damaged backup is tested too, because only a test that has failed holds the expiry.</remarks>
+    public async Task<BackupVerdict> CheckAsync(CancellationToken cancellationToken)
     {
         var backups = await _tool.ListAsync(cancellationToken);
         if (await _tool.JudgeLatestAsync(backups, cancellationToken) is not [var verdict, ..])
@@ -55,11 +56,9 @@ public sealed class TrialRestore
             throw new StepFailedException("there is no backup; run haagentctl backup create");
         }
 
-        StepFailedException.Require(verdict.Defect is null, $"{verdict.Problem}; {Remedy}");
-        var latest = verdict.Backup;
         RequireTrustedParent();
-        DiskSpace.Require(latest.Bytes, SpaceRemedy, _root);
-        return latest;
+        DiskSpace.Require(verdict.Backup.Bytes, SpaceRemedy, _root);
+        return verdict;
     }
 
     /// <summary>Recovers up to the restore point, so that a gap in the archive is a failure.</summary>
@@ -74,7 +73,7 @@ public sealed class TrialRestore
             RequireTrustedParent(); // Another user may have created a missing parent first.
             UnixFileSystem.CreatePrivateDirectories(_server.Data);
             await RestoreAndRecoverAsync(latest, restorePoint, cancellationToken);
-            return await ExamineAsync(latest, cancellationToken);
+            return await ExamineAsync(latest.Backup, cancellationToken);
         }
         finally
         {
@@ -112,21 +111,22 @@ public sealed class TrialRestore
     }
 
     private async Task RestoreAndRecoverAsync(
-        BackupInfo backup,
+        BackupVerdict verdict,
         string restorePoint,
         CancellationToken cancellationToken
     )
     {
         try
         {
-            await _tool.RestoreAsync(_server.Data, backup, tablespaces: [], cancellationToken);
+            await _tool.RestoreAsync(_server.Data, verdict.Backup, tablespaces: [], cancellationToken);
             await RecoverAsync(restorePoint, cancellationToken);
         }
         catch (StepFailedException e)
         {
             // A test that has filled its scratch directory proves nothing about the backup.
             DiskSpace.Require(bytes: 0, SpaceRemedy, _root);
-            throw new StepFailedException(e.Message, e.Outcome.Detail) { IsRestoreFailure = true };
+            var cause = verdict.Defect is null ? e.Message : $"{verdict.Problem}; {Remedy}";
+            throw new StepFailedException(cause, e.Outcome.Detail) { IsRestoreFailure = true };
         }
     }
 
