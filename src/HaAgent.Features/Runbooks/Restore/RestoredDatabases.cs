@@ -1,3 +1,4 @@
+using System.Text;
 using HaAgent.Features.Runbooks.Cutover;
 using HaAgent.Model.Formats;
 using HaAgent.Platform.FileSystem;
@@ -194,9 +195,17 @@ internal sealed class RestoredDatabases(PrivateServer server, SqlSession session
         }
         catch (PostgresException e)
         {
-            return e.MessageText;
+            return IsEncodingError(e, database) ? null : e.MessageText;
         }
     }
+
+    /// <summary>Returns whether a login has failed only because it uses UTF-8, as it would on the cluster.</summary>
+    /// <remarks>
+    /// MULE_INTERNAL has no conversion to UTF-8, and a name is stored in the encoding of the database that created it.
+    /// </remarks>
+    private static bool IsEncodingError(PostgresException error, string database) =>
+        error.SqlState == PostgresErrorCodes.FeatureNotSupported
+        || (error.SqlState == PostgresErrorCodes.InvalidCatalogName && !Ascii.IsValid(database));
 
     private async Task<List<(string Name, string Link)>> ListTablespacesAsync()
     {

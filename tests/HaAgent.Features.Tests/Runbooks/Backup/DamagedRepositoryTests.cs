@@ -135,6 +135,20 @@ public class DamagedRepositoryTests
     }
 
     [Fact]
+    public async Task PassesADatabase_WhoseNameIsNotUtf8()
+    {
+        await using var sample = await SampleRepository.StartAsync();
+        await sample.Primary.QueryAsync("CREATE DATABASE latin ENCODING 'LATIN1' LOCALE 'C' TEMPLATE template0");
+        var address = $"-h {sample.Primary.RootDirectory} -p {sample.Primary.Options.Port}";
+        await SampleRepository.RunAsync(
+            $"""{PostgresInstallation.BinDirectory}/psql -X {address} latin postgres -c 'CREATE DATABASE U&"b\00FCro"'"""
+        );
+        await sample.BackUpAsync(BackupType.Full);
+
+        Assert.Equal(AnswerKind.Yes, await sample.TestAndAskAsync());
+    }
+
+    [Fact]
     public async Task WarnsOfARestore_ThatWouldHaveNoRoom()
     {
         await using var server = await TestServer.StartPrimaryAsync();
@@ -298,6 +312,9 @@ public class DamagedRepositoryTests
         Assert.Equal(sample.Rows, (await sample.RestoreAsync(End)).Rows);
 
         File.Delete(bundle);
+        var test = await sample.TestRestoreAsync();
+        Assert.Contains("files are missing or truncated", test.Error, StringComparison.Ordinal);
+        Assert.True(test.IsRestoreFailure, "The failure must hold the expiry of the older backup.");
         await sample.Tool.CreateAsync(BackupType.Incr, mayExpire: true, Cancellation);
         var backups = await sample.Tool.ListWithStatusAsync(default, Cancellation);
         Assert.Equal(
