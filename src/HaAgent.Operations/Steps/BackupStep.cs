@@ -21,6 +21,14 @@ internal sealed class BackupStep : StepType
         {
             var hasRoom = await step.Tools.Backups.HasRoomForHoldAsync(step.Cancellation);
             var hold = ExpiryHold.Find(step.Cluster.Operations, hasRoom, step.Member.Clock.GetUtcNow());
+            if (hold is not null && hasRoom == false && !step.Operation.IsCutover)
+            {
+                // pgBackRest expires only after a backup, so a full repository would stay full after the hold.
+                throw new StepFailedException(
+                    $"the repository is nearly full, and nothing may expire, because {hold.Reason}; resume or abort that operation"
+                );
+            }
+
             var outcome = await step.Tools.Backups.CreateAsync(type, mayExpire: hold is null, step.Cancellation);
             step.Host.RevokeApproval(OperationSlot.Backup);
             return hold is null || step.Operation.IsCutover

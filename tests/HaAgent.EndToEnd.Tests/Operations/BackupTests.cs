@@ -113,6 +113,28 @@ public class BackupTests : DoctorTestBase
     }
 
     [Fact]
+    public async Task RefusesABackup_ThatWouldFillTheRepositoryDuringAnInspection()
+    {
+        Assert.SkipWhen(await SmallVolume.GetUnavailableReasonAsync() is not null, "This test must mount a volume.");
+        await PrepareAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
+        Directory.CreateDirectory(Repository.RootDirectory);
+        using var volume = await SmallVolume.MountAsync(Repository.RootDirectory, mebibytes: 128);
+        Repository.ConfigureNodes();
+        await Cluster.StartAgentsAsync();
+        await Cluster.WaitForLeaderAsync(LongTimeout);
+        await RunAsync("backup create --force");
+        await RunAsync("restore --force --inspect --to-end");
+
+        // A backup still fits into what remains, but the reserve for WAL would not.
+        var ballast = new byte[new DriveInfo(Repository.RootDirectory).AvailableFreeSpace - (16 << 20)];
+        await File.WriteAllBytesAsync(Path.Join(Repository.RootDirectory, "ballast"), ballast);
+
+        await RunAsync("backup create --force", exitCode: 1, "the repository is nearly full, and nothing may expire");
+        await RunAsync("operation abort --force");
+        await RunAsync("backup create --force");
+    }
+
+    [Fact]
     public async Task FollowsTheSchedule_AndKeepsOutOfLiveTablespaces()
     {
         var node = await StartWithRepositoryAsync(nodes: 1);
