@@ -7,7 +7,7 @@ namespace HaAgent.Diagnostics.Explanations;
 /// <summary>Reads the source of each answer from the members' reports. Pure.</summary>
 public static class ClusterSources
 {
-    private const string LookInLog = "Run haagentctl doctor. If this lasts, look for errors in the leader's log.";
+    private const string LookInLog = "Ask again. If this lasts, look for errors in the leader's log.";
 
     /// <summary>The member that publishes the metrics polls the others about once a minute.</summary>
     private static readonly TimeSpan MaxForecastAge = TimeSpan.FromSeconds(90);
@@ -41,11 +41,13 @@ public static class ClusterSources
     }
 
     /// <summary>In failsafe mode, a primary keeps running while the DCS cannot be read.</summary>
-    public static AnswerSources ReadWithoutDcs(IEnumerable<MemberReport> reports)
+    public static AnswerSources ReadWithoutDcs(IReadOnlyCollection<MemberReport> reports)
     {
         var gap = NotObserved.Failed(
             "the DCS cannot be read, so the leader is unknown",
-            "Ask the agents from a database host, with the configuration file of its agent."
+            reports.Any(report => report.Error is null)
+                ? "Restore the DCS, or this host's connection to it."
+                : "Ask the agents from a database host, with the configuration file of its agent."
         );
         return reports.Where(report => report.RunsPrimary).ToList() is [var primary]
             ? new(ReadWrites(primary), gap, ReadRestore(primary))

@@ -95,7 +95,7 @@ public sealed class QuestionAnswer
     private static NotObserved ReportStale(Observation observation) =>
         NotObserved.Failed(
             $"the last observation is out of date: {observation.Describe()}",
-            "Run haagentctl doctor. If this lasts, look for errors in the leader's log."
+            "Ask again. If this lasts, look for errors in the leader's log."
         );
 
     private static string Clean(string text) =>
