@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Doctor;
@@ -102,6 +103,31 @@ public class AnswerSourceTests : DoctorTestBase
     }
 
     [Fact]
+    public async Task MetricNoticesALostDcsServer_WithoutDoctor()
+    {
+        Assert.SkipWhen(await TestNetwork.GetUnavailableReasonAsync() is not null, "This test must create a network.");
+        string[] names = ["a", "b", "c"];
+        await using var network = await TestNetwork.CreateAsync(names);
+        var leader = await StartAsync(
+            Options with
+            {
+                Network = network,
+                Dcs = TestDcsKind.Etcd,
+                DcsMembers = 3,
+                DcsHosts = [.. names.Select(name => network[name])],
+            }
+        );
+        const string Yes = "question=\"failover\",answer=\"yes\"";
+        await WaitForMetricAsync(leader, Yes);
+
+        // The checks that the start has triggered must be over, or one of them would notice the loss.
+        await Task.Delay(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
+        await Cluster.Dcs.Members[Array.FindIndex(names, name => name != leader.Name)].KillAsync();
+
+        await WaitForMetricAsync(leader, "question=\"failover\",answer=\"no\"");
+    }
+
+    [Fact]
     public async Task StandbyOnTheLeadersHostDoesNotCount_AndAnArchiveIsNoBackup()
     {
         var archive = Json(
@@ -132,8 +158,9 @@ public class AnswerSourceTests : DoctorTestBase
 
     private static void Log(string text) => TestContext.Current.TestOutputHelper?.WriteLine(text);
 
+    /// <summary>The members are polled once a minute, but the DCS is checked only every ten minutes at rest.</summary>
     private static Task<TimeSpan> WaitForMetricAsync(TestNode node, string labels) =>
-        Eventually.HoldsAsync($"haagent_answer has {labels}", LongTimeout, async () =>
+        Eventually.HoldsAsync($"haagent_answer has {labels}", TimeSpan.FromMinutes(3), async () =>
             (await node.Rest.GetAsync("/metrics")).Body.Contains(labels, StringComparison.Ordinal)
         );
 

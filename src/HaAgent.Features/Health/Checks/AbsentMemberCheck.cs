@@ -35,6 +35,7 @@ internal static class AbsentMemberCheck
             where cluster.FindMember(known.Name) is null && known.Name != cluster.LeaderName
             select peers.GetReportAsync(
                 new Member { Name = known.Name, ApiUrl = known.ApiUrl },
+                refreshes: false,
                 CancellationToken.None
             );
         var reports = await Task.WhenAll(requests);

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Hosting.Rest.Metrics;
 using HaAgent.Model.Findings;
@@ -14,13 +15,23 @@ internal sealed class AnswerMetrics(CheckRunner checks, TimeProvider clock)
         NotObserved.Failed("the members have not been polled", "Run haagentctl doctor.")
     );
 
+    /// <summary>Prometheus ignores a sample after five minutes, so a useful scrape interval is shorter.</summary>
+    private static readonly TimeSpan MaxScrapeInterval = TimeSpan.FromMinutes(5);
+
     private volatile TimedSurvey? _last;
+    private volatile StrongBox<Instant>? _scrapedAt;
+
+    /// <summary>Whether a monitoring system reads this member's metrics.</summary>
+    public bool IsScraped => _scrapedAt is { } time && Instant.Now(clock) - time.Value < MaxScrapeInterval;
 
     /// <param name="survey">The responses that have just arrived; null if they are unusable.</param>
-    public void Remember(ClusterSurvey? survey) => _last = survey is null ? null : new(survey, Instant.Now(clock));
+    /// <param name="isRefreshed">Whether the members have repeated their outdated checks for these responses.</param>
+    public void Remember(ClusterSurvey? survey, bool isRefreshed) =>
+        _last = survey is null ? null : new(survey, Instant.Now(clock), isRefreshed);
 
     public void Write(MetricsWriter metrics, NodeStatus status)
     {
+        _scrapedAt = new(Instant.Now(clock));
         var isReporter = checks.CreateContext() is { } context && ClusterCheck.IsReporter(context);
         metrics.WritePresent(
             "haagent_answer",
@@ -47,19 +58,25 @@ internal sealed class AnswerMetrics(CheckRunner checks, TimeProvider clock)
             return Assessment.Create(NotPolled, checks.GetFindings(), []);
         }
 
-        // This member's own checks run more often than the poll.
-        var reports =
-            from report in last.Survey.Reports
-            let aged = report.AgedBy(now - last.At)
-            select report.Name == status.Name
-                ? aged with
-                {
-                    Findings = [.. checks.GetFindings()],
-                    Readings = checks.GetReadings(),
-                }
-                : aged;
+        var reports = last.Survey.Reports.Select(report =>
+            Update(report.AgedBy(now - last.At), isOwn: report.Name == status.Name, last.IsRefreshed)
+        );
         return ClusterFindings.Assess(last.Survey with { Reports = [.. reports] });
     }
 
-    private sealed record TimedSurvey(ClusterSurvey Survey, Instant At);
+    private MemberReport Update(MemberReport report, bool isOwn, bool isRefreshed)
+    {
+        // Unless the poll has refreshed it, the state of a DCS server can be ten minutes old.
+        var voters = report.Readings.DcsVoters?.Select(voter => isRefreshed ? voter : voter with { IsHealthy = null });
+
+        // This member's other checks run more often than the poll.
+        var readings = isOwn ? checks.GetReadings() : report.Readings;
+        return report with
+        {
+            Findings = isOwn ? [.. checks.GetFindings()] : report.Findings,
+            Readings = readings with { DcsVoters = voters?.ToArray() },
+        };
+    }
+
+    private sealed record TimedSurvey(ClusterSurvey Survey, Instant At, bool IsRefreshed);
 }

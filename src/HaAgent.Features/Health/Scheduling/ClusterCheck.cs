@@ -74,18 +74,20 @@ internal static class ClusterCheck
         TimeProvider clock
     )
     {
+        // A current forecast costs each member a survey of the DCS servers, so it is made only if it is read.
+        var refreshes = answers.IsScraped || context.IsRequested;
         var status = context.Status;
         var survey = await ClusterSurvey.CollectAsync(
             status.Scope,
             status.Cluster ?? ClusterState.Empty,
             status.Settings,
-            member => peers.GetReportAsync(member, CancellationToken.None),
+            member => peers.GetReportAsync(member, refreshes, CancellationToken.None),
             clock
         );
 
         // Behind NAT, a member may not reach its own published address.
         var isUsable = survey.GetReport(status.Name).Error is null;
-        answers.Remember(isUsable ? survey : null);
+        answers.Remember(isUsable ? survey : null, refreshes);
         if (!isUsable)
         {
             return [];

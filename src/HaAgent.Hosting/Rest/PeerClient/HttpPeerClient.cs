@@ -55,10 +55,11 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
         _client.SendAsync(member, new(HttpMethod.Get, Path: null, timeout), CancellationToken.None);
 
     /// <summary>Requests a member's report with its last findings. Network errors are not thrown.</summary>
-    public async Task<MemberReport> GetReportAsync(Member member, CancellationToken cancellationToken)
+    /// <param name="refreshes">Whether the member first repeats its outdated checks, as it does for a person.</param>
+    public async Task<MemberReport> GetReportAsync(Member member, bool refreshes, CancellationToken cancellationToken)
     {
         var reply = await _client
-            .GetAsync(member, "why?cached", MemberReport.Timeout, cancellationToken)
+            .GetAsync(member, refreshes ? "why" : "why?cached", MemberReport.Timeout, cancellationToken)
             .ConfigureAwait(false);
         return MemberReport.FromReply(member.Name, reply.Status, reply.Text);
     }
