@@ -131,7 +131,7 @@ internal sealed class DataExchange(ServerStorage context, long generation)
         select path;
 
     /// <summary>Creates a directory from which a rename reaches a tablespace or the WAL directory.</summary>
-    /// <param name="name"><c>old</c> or <c>new</c>.</param>
+    /// <param name="name"><c>old</c>, or any other name for new data.</param>
     public string CreateDirectoryFor(string location, string name)
     {
         var work = GetWorkDirectory(location);

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Globalization;
 using System.Text.RegularExpressions;
 using HaAgent.Model.Values;
 using HaAgent.Platform.FileSystem;
@@ -13,7 +14,7 @@ namespace HaAgent.Features.Runbooks.Cutover;
 /// <remarks>
 /// The member's own server may use that location, and PostgreSQL cannot redirect it. An isolated recovery therefore
 /// fails at the record. The agent then creates the link itself, and the next attempt reads a private copy of the
-/// segment, in which the record does nothing.
+/// segment, in which the record does nothing. See docs/adr/0110-later-tablespaces.md.
 /// </remarks>
 internal sealed partial class LaterTablespaces(ServerSettings context, PrivateServer server)
 {
@@ -21,7 +22,7 @@ internal sealed partial class LaterTablespaces(ServerSettings context, PrivateSe
     public const string CommandPrefix = $"test -f {CopiesName}/%f && exec cp {CopiesName}/%f %p; ";
 
     private const string CopiesName = "pgsql_tmp.haagent-wal";
-    private const string OriginalSuffix = ".original";
+    private const string UndoSuffix = ".undo";
     private const int CatalogVersionOffset = 12;
 
     private string Copies => Path.Join(server.Data, CopiesName);
@@ -56,23 +57,43 @@ internal sealed partial class LaterTablespaces(ServerSettings context, PrivateSe
         return true;
     }
 
-    /// <summary>
-    /// Puts the original segments back. Call it before a promotion, which copies the last segment to the new timeline,
-    /// and so into the archive.
-    /// </summary>
-    public void RestoreSegments()
+    /// <summary>Puts the original records back into <c>pg_wal</c>. Can be repeated.</summary>
+    /// <remarks>
+    /// Call it after the final shutdown and before the data is installed. A promotion copies the last segment to the
+    /// new timeline, and a running server can write a changed page again from its memory.
+    /// </remarks>
+    public void RestoreRecords()
     {
-        foreach (var original in Directory.Exists(Copies) ? Directory.GetFiles(Copies, $"*{OriginalSuffix}") : [])
+        const int TimelineDigits = 8;
+        foreach (var undo in Directory.Exists(Copies) ? Directory.GetFiles(Copies, $"*{UndoSuffix}") : [])
         {
-            var name = Path.GetFileNameWithoutExtension(original);
-            File.Delete(Path.Join(Copies, name));
-            if (File.Exists(Path.Join(Wal, name)))
+            var fields = File.ReadAllText(undo).Split(' ');
+            var offset = long.Parse(fields[1], CultureInfo.InvariantCulture);
+            var changed = Convert.FromHexString(fields[2]);
+
+            // A timeline that has branched off before the record has other bytes there.
+            var segments = Directory.GetFiles(Wal, $"{new string('?', TimelineDigits)}{fields[0][TimelineDigits..]}*");
+            foreach (var segment in segments.Where(path => Read(path, offset, changed.Length).SequenceEqual(changed)))
             {
-                File.Move(original, Path.Join(Wal, name), overwrite: true);
+                Write(segment, offset, Convert.FromHexString(fields[3]));
             }
         }
 
         UnixFileSystem.DeleteDirectoryIfExists(Copies);
+    }
+
+    private static byte[] Read(string path, long offset, int length)
+    {
+        using var file = File.OpenHandle(path);
+        var bytes = new byte[length];
+        return bytes[..RandomAccess.Read(file, bytes, offset)];
+    }
+
+    private static void Write(string path, long offset, byte[] bytes)
+    {
+        using var file = File.OpenHandle(path, access: FileAccess.Write);
+        RandomAccess.Write(file, bytes, offset);
+        RandomAccess.FlushToDisk(file);
     }
 
     private bool TryDisableRecord(Lsn position)
@@ -89,21 +110,25 @@ internal sealed partial class LaterTablespaces(ServerSettings context, PrivateSe
             return false;
         }
 
-        var copies = wal with { WalDirectory = Directory.CreateDirectory(Copies).FullName };
-        var copy = copies.GetSegmentPath(change.Lsn);
+        var files = new DurableFiles();
+        var name = Path.GetFileName(wal.GetSegmentPath(change.Lsn));
+        var copy = Path.Join(files.CreateDirectory(Copies), name);
         if (!File.Exists(copy))
         {
-            File.Copy(wal.GetSegmentPath(change.Lsn), copy + OriginalSuffix, overwrite: true);
-            File.Copy(wal.GetSegmentPath(change.Lsn), copy);
+            File.Copy(Path.Join(Wal, name), copy);
         }
 
-        if (copies.ReadBytes(change.Lsn, change.Bytes.Length).AsSpan().SequenceEqual(change.Bytes))
+        var offset = (long)(change.Lsn % wal.Size);
+        var original = Read(copy, offset, change.Bytes.Length);
+        if (original.SequenceEqual(change.Bytes))
         {
             return false; // The server has not used the copy, so another attempt would fail too.
         }
 
-        using var file = File.OpenHandle(copy, access: FileAccess.Write);
-        RandomAccess.Write(file, change.Bytes, (long)(change.Lsn % wal.Size));
+        // No change may reach the disk before the means to undo it.
+        var undo = $"{name} {offset} {Convert.ToHexString(change.Bytes)} {Convert.ToHexString(original)}";
+        files.Write($"{copy}.{offset}{UndoSuffix}", undo);
+        Write(copy, offset, change.Bytes);
         return true;
     }
 

@@ -8,6 +8,7 @@ using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
+using HaAgent.Platform.FileSystem;
 using HaAgent.Postgres.Configuration.Parameters;
 using HaAgent.Postgres.Configuration.Versions;
 using HaAgent.Postgres.Connections.Sql;
@@ -83,11 +84,11 @@ internal sealed class PointInTimeRestore : ICutoverData
         }
 
         TimelinePlaceholders.SkipTo(_server.Data, control.Checkpoint.Timeline, unused);
-        new LaterTablespaces(_context, _server).RestoreSegments();
         string? warning;
         await using (var session = await _server.ConnectAsync(Database, cancellationToken))
         {
             await session.ExecuteAsync("SELECT pg_promote(wait_seconds => 86400)");
+            await RequireLocationsAsync(session);
             await ClusterBootstrapper.UpdateRolesAsync(session, _context.Options);
             var databases = new RestoredDatabases(_server, session, cancellationToken);
             await databases.DisableSubscriptionsAsync();
@@ -108,6 +109,7 @@ internal sealed class PointInTimeRestore : ICutoverData
             _context.Configuration.SetUpgradedPrograms(PostgresVersion.OfDataDirectory(_server.Data).Major, programs);
         }
 
+        new LaterTablespaces(_context, _server).RestoreRecords();
         _exchange.MarkReady(keepsOld: true);
         return new(control.SystemIdentifier, control.Checkpoint, warning);
     }
@@ -137,7 +139,7 @@ internal sealed class PointInTimeRestore : ICutoverData
         DiskSpace.Require(
             backup.Bytes,
             SpaceRemedy,
-            [_exchange.Root, .. (await LocateTablespacesAsync(backup, cancellationToken)).Values]
+            [_exchange.Root, .. (await LocateTablespacesAsync(backup, cancellationToken)).Values.Where(IsUsable)]
         );
         var skipped = verdict.NotChecked is [] ? null : $"not checked: {StepOutcome.Join(verdict.NotChecked)}";
         var ability = verdict.Defect is null ? "can restore" : "will try";
@@ -238,7 +240,7 @@ internal sealed class PointInTimeRestore : ICutoverData
         {
             tablespaces = (await LocateTablespacesAsync(backup, cancellationToken)).ToDictionary(
                 entry => entry.Key,
-                entry => _exchange.CreateDirectoryFor(entry.Value, "new")
+                entry => PlaceTablespace(entry.Key, entry.Value)
             );
             await _tool.RestoreAsync(_server.Data, backup, tablespaces, cancellationToken);
         }
@@ -401,8 +403,41 @@ internal sealed class PointInTimeRestore : ICutoverData
 
     private bool TryRedirectTablespace() =>
         new LaterTablespaces(_context, _server).TryRedirect(
-            (oid, original) => _exchange.CreateDirectoryFor(LocateTablespace(oid, original), "new")
+            (oid, original) => PlaceTablespace(oid, LocateTablespace(oid, original))
         );
+
+    /// <summary>Creates the private directory into which a tablespace is recovered.</summary>
+    /// <remarks>
+    /// Successive tablespaces can have one location, and the repeated replay of a DROP must not hit the next one. An
+    /// unusable location is no error yet, because the tablespace may be dropped before the target.
+    /// </remarks>
+    private string PlaceTablespace(string oid, string location) =>
+        IsUsable(location)
+            ? _exchange.CreateDirectoryFor(location, $"new-{oid}")
+            : _exchange.Files.CreateDirectory(GetUnplacedPrefix(oid) + location);
+
+    private static bool IsUsable(string location) =>
+        !File.Exists(location)
+        && UnixFileSystem.IsDirectoryWritable(UnixFileSystem.FindNearestExistingDirectory(location));
+
+    /// <summary>Followed by an unusable location, this is the directory that stands in for that location.</summary>
+    private string GetUnplacedPrefix(string oid) => Path.Join(_exchange.Root, $"unplaced-{oid}");
+
+    /// <exception cref="StepFailedException">A tablespace that still exists has no usable location.</exception>
+    private async Task RequireLocationsAsync(SqlSession session)
+    {
+        foreach (var row in await session.QueryAsync("SELECT oid::text, spcname::text FROM pg_tablespace"))
+        {
+            var prefix = GetUnplacedPrefix($"{row[0]}");
+            var target = new FileInfo(Path.Join(_server.Data, "pg_tblspc", $"{row[0]}")).LinkTarget ?? "";
+            if (target.StartsWith(prefix, StringComparison.Ordinal))
+            {
+                throw new StepFailedException(
+                    $"the tablespace {row[1]} exists at this target, but its location is missing or not writable; create the directory {target[prefix.Length..]} on every member, owned by {Environment.UserName}, and restore again"
+                );
+            }
+        }
+    }
 
     /// <returns>Whether the server has paused at the target.</returns>
     private async Task<bool> RecoverAsync(Dictionary<string, string> values, CancellationToken cancellationToken)
@@ -467,6 +502,7 @@ internal sealed class PointInTimeRestore : ICutoverData
     )
     {
         await using var session = await _server.ConnectAsync(Database, cancellationToken);
+        await RequireLocationsAsync(session);
         var row = (
             await session.QueryAsync(
                 "SELECT pg_last_wal_replay_lsn()::text, (extract(epoch FROM pg_last_xact_replay_timestamp()) * 1e6)::bigint, current_user::text"

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using HaAgent.Features.Runbooks;
 using HaAgent.Features.Runbooks.Backup;
+using HaAgent.Features.Runbooks.Cutover;
 using HaAgent.Features.Runbooks.Restore;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
@@ -184,7 +185,11 @@ internal sealed class SampleRepository(TestServer primary, TestServer empty) : I
     }
 
     /// <summary>Runs the steps of a restore that precede the cutover, and counts the restored rows.</summary>
-    public async Task<(StepOutcome Outcome, int Rows)> RestoreAsync(RestoreTarget target)
+    /// <param name="examineConverted">If given, the recovery is ended too, and this gets the data to install.</param>
+    public async Task<(StepOutcome Outcome, int Rows)> RestoreAsync(
+        RestoreTarget target,
+        Func<string, Task>? examineConverted = null
+    )
     {
         Assert.True(Lsn.TryParse(await primary.QueryAsync("SELECT pg_current_wal_flush_lsn()::text"), out var optime));
         var cluster = new ClusterState
@@ -210,6 +215,12 @@ internal sealed class SampleRepository(TestServer primary, TestServer empty) : I
             var outcome = await restore.PrepareAsync(cluster, TestServer.Cancellation);
             var psql = Regex.Match(outcome.Note!, "psql -h .*").Value;
             var count = await RunAsync($"{PostgresInstallation.BinDirectory}/{psql} -XAtc '{CountRows}'");
+            if (examineConverted is not null)
+            {
+                await restore.ConvertAsync(new(Timeline.Value + 1), TestServer.Cancellation);
+                await examineConverted(new DataExchange(empty.Server.Storage, operation.Generation).New);
+            }
+
             return (outcome, int.Parse(count.Out, CultureInfo.InvariantCulture));
         }
         catch (StepFailedException e)
