@@ -156,13 +156,8 @@ internal sealed class ConnectionChecks(CheckContext context, HttpPeerClient peer
         {
             // The cause names no server, so that one wrong password is one problem.
             const string Clause = "the replication login fails";
-            return ConnectionFailure.Report(
-                FindingCatalog.ReplicationLogin,
-                Clause,
-                $"on {name}",
-                error,
-                command: null
-            );
+            var place = isUpstream ? $"on {name}" : $"on {name}, where it is also needed after a failover";
+            return ConnectionFailure.Report(FindingCatalog.ReplicationLogin, Clause, place, error, command: null);
         }
 
         var kind = isUpstream ? FindingCatalog.UpstreamUnreachable : FindingCatalog.PeerUnreachable;
