@@ -52,7 +52,7 @@ public abstract class MixedFeatureTests(PatroniRelease release) : MixedClusterTe
             "changed"
         );
         await RunCtlAsync(Product.HaAgent, ["list"], $"is not in force, because member {primary.Name}");
-        await RunDoctorBesidePatroniAsync(patroni: primary, replica);
+        await RunDoctorBesidePatroniAsync(patroni: primary);
 
         // The writer would fail if Patroni carried out the dry run.
         await RunCtlAsync(Product.HaAgent, ["why"], $"If {primary.Name} failed now, {replica.Name} would be promoted");
@@ -107,7 +107,7 @@ public abstract class MixedFeatureTests(PatroniRelease release) : MixedClusterTe
         primary.SuspendPostgres();
     }
 
-    private async Task RunDoctorBesidePatroniAsync(TestNode patroni, TestNode haAgent)
+    private async Task RunDoctorBesidePatroniAsync(TestNode patroni)
     {
         var findings = DoctorResult.Parse(await Cluster.Ctl.RunAsync(["doctor", "-f", "json"])).Problems;
 

@@ -92,7 +92,7 @@ public class BrokenReplicaTests : DoctorTestBase
         replica.Start();
         await WaitForProblemsAsync("start_failed", "wal_unusable");
         await WaitForListedProblemAsync(replica, "the upstream server has removed WAL");
-        Assert.Equal("1", await GetMetricAsync(replica, "haagent_start_failed"));
+        Assert.Equal("1", await GetMetricAsync(replica, "haagent_startup_stalled"));
         replica.AssertLogged(LogId.StartupStalled, "WAL segment");
 
         Assert.Equal(200, (await replica.Rest.PostAsync("/reinitialize", [])).StatusCode);
