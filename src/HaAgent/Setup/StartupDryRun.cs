@@ -7,7 +7,6 @@ using HaAgent.Hosting.AgentProcess;
 using HaAgent.Hosting.Events;
 using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Guarding;
-using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
 using HaAgent.Postgres.Configuration.Preflight;
 using HaAgent.Postgres.Configuration.Settings;
