@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
-using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
 

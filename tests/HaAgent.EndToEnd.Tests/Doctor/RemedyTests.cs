@@ -1,4 +1,3 @@
-using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using Npgsql;
 

@@ -4,7 +4,6 @@ using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
-using HaAgent.Testing.Dcs;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Web;

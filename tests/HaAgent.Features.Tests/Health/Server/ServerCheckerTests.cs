@@ -213,8 +213,11 @@ public sealed class ServerCheckerTests : IAsyncLifetime
         Assert.InRange(after - commits.GetAge(after)!.Value, before, after.AddTicks(-1));
 
         await SetAsync("archive_command = 'false'");
-        await Eventually.HoldsAsync("the parameter is in force", TestServer.WaitTimeout, async () =>
-            await _server.QueryAsync("SHOW archive_command") == "false"
+        await Eventually.HoldsAsync(
+            "the parameter is in force",
+            TestServer.WaitTimeout,
+            async () => await _server.QueryAsync("SHOW archive_command") == "false",
+            TestContext.Current.CancellationToken
         );
         await _server.QueryAsync(SwitchWal);
         await _server.QueryAsync("CREATE TABLE third ()");

@@ -131,8 +131,14 @@ public sealed class PgBouncerConsoleTests : IDisposable
 
         var login = client.OpenAsync(Token);
 
-        await Eventually.HoldsAsync("the check reports the wait", TimeSpan.FromSeconds(30), async () =>
-            (await check.RunAsync(console, leader, Token)).Findings.Any(finding => finding.Id == "pooler_no_server")
+        await Eventually.HoldsAsync(
+            "the check reports the wait",
+            TimeSpan.FromSeconds(30),
+            async () =>
+                (await check.RunAsync(console, leader, Token)).Findings.Any(finding =>
+                    finding.Id == "pooler_no_server"
+                ),
+            TestContext.Current.CancellationToken
         );
         await pooler.Process.KillAsync();
         await Assert.ThrowsAnyAsync<NpgsqlException>(() => login);

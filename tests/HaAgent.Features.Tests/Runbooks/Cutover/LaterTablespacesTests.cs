@@ -1,6 +1,5 @@
 using HaAgent.Features.Tests.Runbooks.Backup;
 using HaAgent.Model.Operations;
-using HaAgent.Shared.Servers;
 using HaAgent.Testing.Postgres;
 
 namespace HaAgent.Features.Tests.Runbooks.Cutover;

@@ -1,6 +1,5 @@
 using HaAgent.Configuration.Options;
 using HaAgent.Features.Health.Checks;
-using HaAgent.Model.Findings;
 using HaAgent.Shared.Agents;
 using Microsoft.Extensions.Logging;
 
