@@ -19,8 +19,11 @@ internal sealed class BackupStep : StepType
         );
         return await step.RunAsPrimaryAsync(async () =>
         {
-            var hasRoom = await step.Tools.Backups.HasRoomForHoldAsync(step.Cancellation);
-            var hold = ExpiryHold.Find(step.Cluster.Operations, hasRoom, step.Member.Clock.GetUtcNow());
+            // Measuring the repository lists its archive, and the result can only end a hold.
+            var now = step.Member.Clock.GetUtcNow();
+            var mayHold = ExpiryHold.Find(step.Cluster.Operations, hasRoom: true, now) is not null;
+            var hasRoom = mayHold ? await step.Tools.Backups.HasRoomForHoldAsync(step.Cancellation) : null;
+            var hold = ExpiryHold.Find(step.Cluster.Operations, hasRoom, now);
             if (hold is not null && hasRoom == false && !step.Operation.IsCutover)
             {
                 // pgBackRest expires only after a backup, so a full repository would stay full after the hold.
