@@ -221,7 +221,7 @@ internal sealed class EvidenceCollector(CtlContext context, string scope)
             command: null
         );
 
-        // The member's own runs of its checks still count, so a lack of credentials endangers no failover.
+        // The results of the member's scheduled checks are still available, so this affects no answer.
         finding = response.Status is 401 or 403 ? finding with { Question = Question.Security } : finding;
         return member with
         {

@@ -148,7 +148,7 @@ internal static partial class StorageChecks
             { IsLeader: false } or { Configuration.IsArchivingSuspended: true } => null,
             _ when hasReceiver => null,
 
-            // Its source keeps the archive, and the answer about a restore is "unknown".
+            // A standby cluster need not archive: its source cluster does.
             { IsInStandbyCluster: true } => null,
             _ => FindingCatalog.ArchiveOff.Warning(
                 hasNoOpCommand ? "archive_command discards the WAL" : "WAL is not archived",

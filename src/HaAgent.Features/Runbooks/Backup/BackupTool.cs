@@ -144,7 +144,7 @@ public sealed partial class BackupTool : IBackups
             return false;
         }
 
-        // Both commands must run on the repository host before version 2.55, but only this one has a dry run.
+        // Before version 2.55, both backup and expire must run on the repository host. Only expire has a dry run.
         var result = await ExecuteAsync([.. PgBackRest, "--dry-run", "expire"], ListTimeout, cancellationToken);
         if (result.ExitCode == WrongHostExitCode)
         {

@@ -48,7 +48,7 @@ internal sealed class ExpiryCheck(ServerClient postgres, TimeProvider clock)
         var volumes = await RepositoryVolume.FindAllAsync(tool, backups, cancellationToken);
         var findings = Describe(volumes).ToList();
 
-        // Measuring the WAL is expensive, and cannot create a hold.
+        // Measuring the repository lists its archive, and the result can only end a hold.
         var now = clock.GetUtcNow();
         var hasRoom = ExpiryHold.Find(records, hasRoom: true, now) is null
             ? null

@@ -125,7 +125,7 @@ internal sealed partial class LaterTablespaces(ServerSettings context, PrivateSe
             return false; // The server has not used the copy, so another attempt would fail too.
         }
 
-        // No change may reach the disk before the means to undo it.
+        // Save the original bytes first, so that the change can be undone after a crash.
         var undo = $"{name} {offset} {Convert.ToHexString(change.Bytes)} {Convert.ToHexString(original)}";
         files.Write($"{copy}.{offset}{UndoSuffix}", undo);
         Write(copy, offset, change.Bytes);

@@ -16,7 +16,7 @@ export function getVerdict(state) {
     return { tone: "good", text: "Healthy" };
   }
 
-  // Without the DCS, this member may be the one that is cut off, so it cannot prove that there is none.
+  // Without the DCS, this member may be the one that is cut off, so it cannot prove that there is no primary.
   const noPrimary = listFindings(state.cluster).find(({ id }) => id === "no_primary");
   if (noPrimary) {
     const isProven = noPrimary.severity === "critical";
