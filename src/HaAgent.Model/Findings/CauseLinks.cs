@@ -175,7 +175,10 @@ internal static class CauseLinks
         [LoginsRefused] = [PoolerNoServer, ClientLogin],
         [PoolerNoServer] = [ClientLogin],
         [PoolerFull] = [ClientLogin],
-        [PoolerPaused] = [ClientLogin, PoolerDown, ClientAddressDown, HaProxyNoPrimary],
+
+        // A suspended pooler can also be reported as down. The two are not linked, because a finding does not identify
+        // its pooler: a pause on one pooler would hide the death of another.
+        [PoolerPaused] = [ClientLogin, ClientAddressDown, HaProxyNoPrimary],
         [DnsLookup] = [DcsConnection, UpstreamUnreachable, PeerUnreachable],
     };
 

@@ -555,6 +555,9 @@ public static class FindingCatalog
     // ## Poolers, HAProxy and the floating IP address
     // The fault of one pooler or proxy is only a warning while another works, unless clients use the faulty one.
 
+    /// <summary>A pooler or one of its databases is paused, suspended or disabled outside a handover.</summary>
+    public static readonly FindingKind PoolerPaused = Add("pooler_paused", Writes, Indirect);
+
     /// <summary>
     /// A <see href="docs/clients/pgbouncer.md">PgBouncer</see> refuses the connection, or does not respond within 2 s,
     /// for example because it is suspended.
@@ -571,9 +574,6 @@ public static class FindingCatalog
     /// No database of a pooler points to the leader, or one that <c>haagent.pgbouncer.databases</c> names does not.
     /// </summary>
     public static readonly FindingKind PoolerNotFollowing = Add("pooler_not_following", Writes, Indirect);
-
-    /// <summary>A pooler or one of its databases is paused, suspended or disabled outside a handover.</summary>
-    public static readonly FindingKind PoolerPaused = Add("pooler_paused", Writes, Indirect);
 
     /// <summary>
     /// A pooler has reached <c>max_client_conn</c>, or a client has waited 5 s for a server connection. The suggested

@@ -31,6 +31,13 @@ public class FindingGroupTests
             )
         );
 
+    [Fact]
+    public void ListsADeadPoolerAsACauseOfItsOwn_AfterAPausedOne() =>
+        Assert.Equal(
+            ["pooler_paused", "pooler_down"],
+            ListCauses(Critical(PoolerDown, "a"), Critical(PoolerPaused, "a"))
+        );
+
     private static Finding Warning(FindingKind kind, string member) =>
         kind.Warning("cause", "advice", command: null).About(member);
 
