@@ -48,11 +48,11 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
     /// </remarks>
     public TimeSpan Bound =>
         ((1 + (HasImpairedStandby() ? 1 : 0) + (MayOutliveLease || _wasStartBlocked ? 1 : 0)) * Timeout)
-        + TimeSpan.FromSeconds(cluster.Config.Timing.LoopWait + cluster.Plan.RaceBackoff + TakeoverSeconds);
+        + TimeSpan.FromSeconds(cluster.Config.CommittedTiming.LoopWait + cluster.Plan.RaceBackoff + TakeoverSeconds);
 
     /// <summary>The longest of the lease expiry, <c>unwritable_timeout</c> and the timeouts for stalls.</summary>
     private TimeSpan Timeout =>
-        cluster.Plan.LeaseTerms.GetExpiry(TimeSpan.FromSeconds(Math.Max(cluster.Config.Timing.Ttl, 10)));
+        cluster.Plan.LeaseTerms.GetExpiry(TimeSpan.FromSeconds(Math.Max(cluster.Config.CommittedTiming.Ttl, 10)));
 
     private TimeSpan Now => cluster.World.Time.Now;
 

@@ -59,7 +59,7 @@ internal sealed class SimCluster
 
         Etcd.KeyChanged += change => _hasHadLeader |= change.Path == Prefix + "leader" && change.After is not null;
         Etcd.KeyChanged += TrackOperations;
-        Etcd.KeyChanged += Config.TrackSynchronousMode;
+        Etcd.KeyChanged += Config.TrackCommittedSettings;
         Postgres = new(world) { Archive = null };
         Nodes = [.. hosts.Select(host => new SimNode(this, host, new SimServer(Postgres, host, host.Name)))];
         foreach (var node in Nodes)

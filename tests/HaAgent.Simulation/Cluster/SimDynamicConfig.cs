@@ -23,6 +23,12 @@ internal sealed class SimDynamicConfig
     public (int Ttl, int LoopWait, int RetryTimeout) Timing { get; private set; }
 
     /// <summary>
+    /// The committed <c>ttl</c> and <c>loop_wait</c>, in seconds. They differ from <see cref="Timing"/> if an
+    /// operator's change was lost, for example because the DCS had neither a quorum nor the key.
+    /// </summary>
+    public (int Ttl, int LoopWait) CommittedTiming { get; private set; }
+
+    /// <summary>
     /// The committed <c>synchronous_mode</c> and <c>synchronous_mode_strict</c>. An operator's change can be lost.
     /// </summary>
     public (string Mode, bool IsStrict) Synchronous { get; private set; }
@@ -87,6 +93,7 @@ internal sealed class SimDynamicConfig
     public void ResetSettings()
     {
         Timing = (_cluster.Plan.Ttl, _cluster.Plan.LoopWait, _cluster.Plan.RetryTimeout);
+        CommittedTiming = (_cluster.Plan.Ttl, _cluster.Plan.LoopWait);
         _requestedSync = (_cluster.Plan.SyncMode, _cluster.Plan.IsStrict, _cluster.Plan.SyncNodeCount);
         Synchronous = (_cluster.Plan.SyncMode, _cluster.Plan.IsStrict);
         _hasFailsafeSetting = _cluster.Plan.Failsafe;
@@ -123,17 +130,23 @@ internal sealed class SimDynamicConfig
         PutConfig(_isPauseRequested);
     }
 
-    /// <summary>Updates <see cref="Synchronous"/> from a committed change.</summary>
-    public void TrackSynchronousMode(KeyChange change)
+    /// <summary>Updates <see cref="Synchronous"/> and <see cref="CommittedTiming"/> from a committed change.</summary>
+    public void TrackCommittedSettings(KeyChange change)
     {
         // The agents keep their settings while the key is missing.
-        if (change is { Path: SimCluster.Prefix + "config", After: { } key })
+        if (change.Path != SimCluster.Prefix + "config" || change.After is not { } key)
         {
-            var config = JsonNode.Parse(key.Value.Span)!;
-            Synchronous = (
-                (string?)config["synchronous_mode"] ?? "off",
-                (bool?)config["synchronous_mode_strict"] ?? false
-            );
+            return;
         }
+
+        var config = JsonNode.Parse(key.Value.Span)!;
+        Synchronous = (
+            (string?)config["synchronous_mode"] ?? "off",
+            (bool?)config["synchronous_mode_strict"] ?? false
+        );
+
+        var fast = _cluster.Plan.WithFastProfile();
+        var hasFastProfile = (string?)config["haagent"]?["failover_profile"] == "fast";
+        CommittedTiming = hasFastProfile ? (fast.Ttl, fast.LoopWait) : ((int)config["ttl"]!, (int)config["loop_wait"]!);
     }
 }
