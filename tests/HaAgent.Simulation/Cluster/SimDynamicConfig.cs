@@ -140,10 +140,7 @@ internal sealed class SimDynamicConfig
         }
 
         var config = JsonNode.Parse(key.Value.Span)!;
-        Synchronous = (
-            (string?)config["synchronous_mode"] ?? "off",
-            (bool?)config["synchronous_mode_strict"] ?? false
-        );
+        Synchronous = ((string?)config["synchronous_mode"] ?? "off", (bool?)config["synchronous_mode_strict"] ?? false);
 
         var fast = _cluster.Plan.WithFastProfile();
         var hasFastProfile = (string?)config["haagent"]?["failover_profile"] == "fast";
