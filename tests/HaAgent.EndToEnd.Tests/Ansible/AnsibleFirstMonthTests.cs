@@ -288,7 +288,7 @@ public sealed class AnsibleFirstMonthTests(TutorialDeployment deployment)
               ssh {Site[thief].Address} 'mkdir -p stolen; tar -C stolen -x --no-same-owner'
             """
         );
-        await Site[victim].RunAsync("! grep -r 'PRIVATE KEY' /var/lib/haagent-ansible");
+        await Site[victim].RunAsync("cd /var/lib/haagent-ansible; ! grep -r 'PRIVATE KEY' .");
         await Site[thief].RunAsync(UseStolenCertificate("etcd-root") + "; " + UseStolenCertificate("member"));
     }
 

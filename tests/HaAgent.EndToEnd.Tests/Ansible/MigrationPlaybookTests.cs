@@ -34,7 +34,8 @@ public sealed class MigrationPlaybookTests : IAsyncDisposable
             await _site.RunFailingAsync("migrate_from_patroni"),
             StringComparison.Ordinal
         );
-        await _site["node2"].RunAsync("systemctl is-active patroni; ! haagentctl list | grep Maintenance");
+        await _site["node2"].RunAsync("systemctl is-active patroni");
+        await _site["node2"].RunAsync("patronictl -c /etc/patroni/config.yml list >~/list; ! grep Maintenance ~/list");
         await _site["node2"].RunAsync($"rm {DropIn}; systemctl daemon-reload");
 
         await _site.InterruptAsync("migrate_from_patroni", "Wait until the new agent manages the member");
