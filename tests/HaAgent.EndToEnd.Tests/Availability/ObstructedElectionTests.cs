@@ -102,9 +102,7 @@ public class ObstructedElectionTests : WriteGapTestBase
         var second = GetOtherNode(first);
         await using var writer = await StartWriterAsync();
 
-        // PostgreSQL does not start from a world-writable directory.
-        File.SetUnixFileMode(second.DataDirectory, (UnixFileMode)0b111_111_111);
-
+        second.PreventPostgresStart();
         first.KillPostgres();
         await Eventually.HoldsAsync($"{second.Name} holds the lock", LongTimeout, async () =>
             (await Cluster.ReadDcsKeyAsync("leader"))?.Value == second.Name

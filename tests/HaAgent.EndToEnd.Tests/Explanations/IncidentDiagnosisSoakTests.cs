@@ -15,10 +15,6 @@ namespace HaAgent.EndToEnd.Tests.Explanations;
 public class IncidentDiagnosisSoakTests : ClusterTestBase
 {
     private const int FirstLines = 5;
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-
-    /// <summary>PostgreSQL refuses to start if its data directory has this mode.</summary>
-    private const UnixFileMode WorldWritable = (UnixFileMode)0b111_111_111;
 
     private readonly List<string> _missed = [];
     private int _count;
@@ -95,7 +91,7 @@ public class IncidentDiagnosisSoakTests : ClusterTestBase
                 new("a replica cannot start", "why", $"{replica.Name}.: PostgreSQL does not start")
                 {
                     Inject = Do(() => CrashForGood(replica)),
-                    Repair = Do(() => File.SetUnixFileMode(replica.DataDirectory, OwnerOnly)),
+                    Repair = Do(replica.AllowPostgresStart),
                 },
             (_, replica) =>
                 new("a replica's disk is full", "why", $"{replica.Name}.: the disk of .* is full")
@@ -173,7 +169,7 @@ public class IncidentDiagnosisSoakTests : ClusterTestBase
                 new("the primary cannot start", "events", $"{leader.Name} .*(failing to start|does not start)")
                 {
                     Inject = Do(() => CrashForGood(leader)),
-                    Repair = Do(() => File.SetUnixFileMode(leader.DataDirectory, OwnerOnly)),
+                    Repair = Do(leader.AllowPostgresStart),
                 },
             (leader, _) =>
                 new("the leader's host is lost", "events", $"failover from {leader.Name} .*the host was lost")
@@ -289,7 +285,7 @@ public class IncidentDiagnosisSoakTests : ClusterTestBase
 
     private static void CrashForGood(TestNode node)
     {
-        File.SetUnixFileMode(node.DataDirectory, WorldWritable);
+        node.PreventPostgresStart();
         node.KillPostgres();
     }
 

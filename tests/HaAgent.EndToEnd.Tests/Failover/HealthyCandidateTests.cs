@@ -104,7 +104,7 @@ public class HealthyCandidateTests : ClusterTestBase
         );
         await TestCluster.WaitForCyclesAsync(first, 1, LongTimeout);
 
-        File.SetUnixFileMode(second.DataDirectory, (UnixFileMode)0b111_111_111); // PostgreSQL refuses this mode.
+        second.PreventPostgresStart();
         second.KillPostgres();
 
         await Cluster.WaitForLeaderAsync(first, LongTimeout);

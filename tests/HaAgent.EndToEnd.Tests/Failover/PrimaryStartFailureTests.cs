@@ -6,11 +6,6 @@ namespace HaAgent.EndToEnd.Tests.Failover;
 
 public class PrimaryStartFailureTests : ClusterTestBase
 {
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-
-    /// <summary>PostgreSQL refuses to start if its data directory has this mode.</summary>
-    private const UnixFileMode WorldWritable = (UnixFileMode)0b111_111_111;
-
     [Fact]
     public async Task FailsOver_WhenRestartFailsAfterCrashOrAbortedSwitchover()
     {
@@ -25,15 +20,15 @@ public class PrimaryStartFailureTests : ClusterTestBase
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
 
-        File.SetUnixFileMode(first.DataDirectory, WorldWritable);
+        first.PreventPostgresStart();
         first.KillPostgres();
         var second = await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: first);
-        File.SetUnixFileMode(first.DataDirectory, OwnerOnly);
+        first.AllowPostgresStart();
         await Cluster.WaitForReplicasAsync(2, LongTimeout);
         await WaitForSyncStandbysAsync(2);
         await writer.WaitForCommitAsync(ShortTimeout);
 
-        File.SetUnixFileMode(second.DataDirectory, WorldWritable);
+        second.PreventPostgresStart();
         await using var suspendedSession = await second.ConnectAsync();
 
         // The suspended backend blocks the shutdown. The agent aborts the switchover and tries to restart the primary.
@@ -41,7 +36,7 @@ public class PrimaryStartFailureTests : ClusterTestBase
         var switchover = second.Rest.PostAsync("/switchover", new() { ["leader"] = second.Name });
         await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: second);
         await switchover;
-        File.SetUnixFileMode(second.DataDirectory, OwnerOnly);
+        second.AllowPostgresStart();
         await Cluster.WaitForReplicasAsync(2, LongTimeout);
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);
         await AssertNoSplitBrainAsync();

@@ -1,4 +1,3 @@
-using System.Globalization;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
@@ -20,12 +19,12 @@ public class FrozenWalSenderTests : ClusterTestBase
         var standby = (await WaitForSyncStandbysAsync(1))[0];
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
-        var sender = await GetWalSenderAsync(leader, standby);
+        var sender = await leader.GetWalSenderPidAsync(standby);
 
         LinuxProcesses.Suspend(sender);
 
         await writer.WaitForCommitAsync(LongTimeout);
-        Assert.Equal(sender, await GetWalSenderAsync(leader, standby));
+        Assert.Equal(sender, await leader.GetWalSenderPidAsync(standby));
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);
     }
 
@@ -38,7 +37,7 @@ public class FrozenWalSenderTests : ClusterTestBase
         var other = Cluster.Nodes.Single(node => node != leader && node != standby);
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
-        var sender = await GetWalSenderAsync(leader, standby);
+        var sender = await leader.GetWalSenderPidAsync(standby);
 
         using (new FrozenProcess(sender))
         {
@@ -55,17 +54,7 @@ public class FrozenWalSenderTests : ClusterTestBase
         }
 
         await writer.WaitForCommitAsync(ShortTimeout);
-        Assert.Equal(sender, await GetWalSenderAsync(leader, standby));
+        Assert.Equal(sender, await leader.GetWalSenderPidAsync(standby));
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);
     }
-
-    private static async Task<int> GetWalSenderAsync(TestNode leader, TestNode standby) =>
-        int.Parse(
-            (
-                await leader.QueryAsync(
-                    $"SELECT pid FROM pg_stat_replication WHERE application_name = '{standby.Name}'"
-                )
-            )!,
-            CultureInfo.InvariantCulture
-        );
 }

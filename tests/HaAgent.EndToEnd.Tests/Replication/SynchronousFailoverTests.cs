@@ -245,13 +245,8 @@ public class SynchronousFailoverTests : ClusterTestBase
     }
 
     /// <summary>Stops the WAL stream to a standby without closing its connection.</summary>
-    private static async Task SuspendWalSenderAsync(TestNode leader, TestNode standby)
-    {
-        var sender = await leader.QueryAsync(
-            $"SELECT pid FROM pg_stat_replication WHERE application_name = '{standby.Name}'"
-        );
-        Assert.True(LinuxProcesses.Send(int.Parse(sender!, CultureInfo.InvariantCulture), Signal.Stop));
-    }
+    private static async Task SuspendWalSenderAsync(TestNode leader, TestNode standby) =>
+        Assert.True(LinuxProcesses.Send(await leader.GetWalSenderPidAsync(standby), Signal.Stop));
 
     private static async Task<long> GetReceivedLsnAsync(TestNode standby) =>
         long.Parse(

@@ -88,15 +88,6 @@ public class InvalidLocalConfigTests : ClusterTestBase
     }
 
     [Fact]
-    public async Task NamesMode_WhenDataDirectoryIsWorldReadable()
-    {
-        await PrepareAsync(new ClusterOptions { Nodes = 1 });
-        await RunInitdbAsync();
-        File.SetUnixFileMode(Node.DataDirectory, (UnixFileMode)0b111_101_101);
-        await AssertRefusedAsync(await RunAgentAsync(Node.ConfigurationFile), Node.DataDirectory, "mode 755");
-    }
-
-    [Fact]
     public async Task NamesOwner_WhenDataDirectoryBelongsToAnotherUser()
     {
         await PrepareAsync(new ClusterOptions { Nodes = 1 });

@@ -63,6 +63,8 @@ public sealed partial class TestNode : IAsyncDisposable
 
     public string Name => Configuration.Name;
     public string DataDirectory => Configuration.DataDirectory;
+
+    private string NotifyDirectory => Path.Join(DataDirectory, "pg_notify");
     public string ConfigurationFile => Path.Combine(RootDirectory, "haagent.yml");
     public string LogFile => Path.Combine(RootDirectory, "agent.log");
     public RestClient Rest { get; }
@@ -196,6 +198,24 @@ public sealed partial class TestNode : IAsyncDisposable
         // The agent is killed first, so that it cannot notice the crash of PostgreSQL and report it to the DCS.
         await Agent.KillAsync();
         LinuxProcesses.KillAll(() => LinuxProcesses.FindByWorkingDirectory(RootDirectory));
+    }
+
+    /// <summary>
+    /// Makes every start of PostgreSQL fail, until <see cref="AllowPostgresStart"/>. A running server is not affected.
+    /// </summary>
+    /// <remarks>
+    /// The postmaster needs <c>pg_notify</c> to start. A wrong mode of the data directory would not do, because the
+    /// agent corrects it.
+    /// </remarks>
+    public void PreventPostgresStart() => Directory.Move(NotifyDirectory, NotifyDirectory + ".hidden");
+
+    public void AllowPostgresStart() => Directory.Move(NotifyDirectory + ".hidden", NotifyDirectory);
+
+    /// <summary>Returns the PID of this server's WAL sender for a standby. The standby must be connected.</summary>
+    public async Task<int> GetWalSenderPidAsync(TestNode standby)
+    {
+        var pid = await QueryAsync($"SELECT pid FROM pg_stat_replication WHERE application_name = '{standby.Name}'");
+        return int.Parse(pid!, CultureInfo.InvariantCulture);
     }
 
     /// <summary>Runs <c>pg_ctl</c> on the data directory without involving the agent, as an operator might.</summary>
