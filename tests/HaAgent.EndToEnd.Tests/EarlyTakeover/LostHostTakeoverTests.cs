@@ -1,6 +1,7 @@
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.EarlyTakeover;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.EarlyTakeover;
 
@@ -45,6 +46,10 @@ public class LostHostTakeoverTests : TakeoverTestBase
         var roles = await Fixture.StartAsync();
         var postmaster = roles.Standby.FindPostmasterPid();
         var writer = Fixture.StartWriter(Cluster.Nodes);
+        await writer.WaitForCommitAsync(Timeout);
+
+        // A replica that is ahead of the standby would be rewound, and could not start while the archive hangs.
+        Assert.True(LinuxProcesses.Send(await roles.Leader.GetWalSenderPidAsync(roles.Replica), Signal.Stop));
         await writer.WaitForCommitAsync(Timeout);
 
         File.WriteAllText(outage, "");
