@@ -144,7 +144,12 @@ public class SeparateEtcdTests : DoctorTestBase
 
         await Cluster.Etcd.Members[0].RestartAloneAsync();
         await WaitForLogAsync(A, "has become an etcd cluster of its own");
-        await WaitForAdviceAsync("haagentctl recover");
+        Assert.Contains("haagentctl recover", (await Cluster.Ctl.RunAsync(["why"])).Err, StringComparison.Ordinal);
+        Assert.Contains(
+            "the DCS has no cluster",
+            (await Cluster.Ctl.RunAsync(["doctor"])).Out,
+            StringComparison.Ordinal
+        );
         Assert.Empty(await Cluster.Etcd.ReadAllAsync("/"));
 
         await Cluster.Etcd.Members[0].RestartAloneAsync(snapshot);
