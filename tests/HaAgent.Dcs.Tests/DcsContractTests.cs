@@ -271,12 +271,21 @@ public abstract class DcsContractTests
             Assert.Equal(first, (await ReadFreshAsync(a)).Members[0].KeyVersion);
         });
 
-    [Fact]
-    public Task CreatesKeyOnlyOnce() =>
+    /// <param name="areRegistered">On etcd, a registered member claims the bootstrap with another request.</param>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task CreatesKeyOnlyOnce(bool areRegistered) =>
         TestAsync(async () =>
         {
             var a = StartAgent("a");
             var b = StartAgent("b");
+            if (areRegistered)
+            {
+                await a.WriteMemberAsync(MemberJson, Deadline, Cancellation);
+                await b.WriteMemberAsync(MemberJson, Deadline, Cancellation);
+            }
+
             Assert.Equal(WriteOutcome.Written, await a.CreateAsync(DcsRecord.Initialize, "", Deadline, Cancellation));
             Assert.Equal(WriteOutcome.Conflict, await b.CreateAsync(DcsRecord.Initialize, "", Deadline, Cancellation));
             Assert.Equal("", (await ReadFreshAsync(b)).Initialize);
