@@ -118,11 +118,14 @@ public class TwoDataCenterTests : ClusterTestBase
             FormatPort(primary)
         );
 
+        // The leader releases its lock for the rewind. If that cancels the replica's comparison of the timelines, the
+        // replica repeats it only after a minute.
+        var timeout = LongTimeout + TimeSpan.FromMinutes(1);
         foreach (var node in Cluster.Nodes)
         {
             await Eventually.HoldsAsync(
                 $"{node.Name} has the other cluster's rows in place of its own",
-                LongTimeout,
+                timeout,
                 async () =>
                     await node.QueryAsync("SELECT to_regclass('kept') IS NOT NULL AND to_regclass('lost') IS NULL")
                     == "t"
