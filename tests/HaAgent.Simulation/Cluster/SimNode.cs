@@ -196,7 +196,12 @@ internal sealed class SimNode
     /// <summary>Runs <c>pg_ctl stop -m smart</c> while a client is connected that never disconnects.</summary>
     public void BeginSmartShutdown()
     {
-        Server.Instance?.Transactions.Open(SimClient.Host);
+        // No client can be connected to a server that is still starting.
+        if (Server.Instance is { HasClients: true } instance)
+        {
+            instance.Transactions.Open(SimClient.Host);
+        }
+
         Server.StopManually(StopMode.Smart);
     }
 
