@@ -52,7 +52,10 @@ internal sealed record TestSuite(string Project)
     /// <summary>Returns the filters and settings. A saved result is reused only if they are the same.</summary>
     public string DescribeSelection()
     {
-        var settings = Environment.Where(pair => pair.Key.StartsWith("HAAGENT", StringComparison.Ordinal));
+        // The directory of the earlier build is named after a commit, and a new commit must not discard the results.
+        var settings = Environment
+            .Remove(EarlierBuild.Variable)
+            .Where(pair => pair.Key.StartsWith("HAAGENT", StringComparison.Ordinal));
         var inheritedDcs = System.Environment.GetEnvironmentVariable(Suites.DcsVariable);
         return string.Join(' ', [.. Arguments, .. settings.Select(pair => $"{pair}").Order(), inheritedDcs]);
     }
