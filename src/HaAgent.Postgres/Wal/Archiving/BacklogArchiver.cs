@@ -29,6 +29,9 @@ internal sealed class BacklogArchiver : IAsyncDisposable
 
     /// <summary>Held during a pass over the backlog, and by a job that changes <c>pg_wal</c>.</summary>
     private readonly SemaphoreSlim _gate = new(1, 1);
+
+    /// <summary>The files of which the archive has had only a part. Guarded by <see cref="_gate"/>.</summary>
+    private readonly HashSet<string> _truncatedFiles = [];
     private volatile CancellationTokenSource _interruption = new();
     private volatile bool _shouldYield;
     private TimeSpan _timeout = MinTimeout;
@@ -296,10 +299,21 @@ internal sealed class BacklogArchiver : IAsyncDisposable
 
         if (result.Succeeded && await _commands.MayBeTruncatedAsync(name, path, MinTimeout, cancellationToken))
         {
+            _truncatedFiles.Add(name);
             _backlog.Unstage(name);
             return $"restore_command delivers only a part of {name}; if the archived file is incomplete, delete it";
         }
 
+        // The command's success is no proof for such a file. The command may have skipped the part just before the
+        // operator deleted it, and the archive then has nothing.
+        var needsProof = _truncatedFiles.Contains(name);
+        if (needsProof && !await _commands.IsInArchiveAsync(name, path, MinTimeout, cancellationToken))
+        {
+            _backlog.Unstage(name);
+            return $"restore_command does not deliver {name}, of which the archive had only a part";
+        }
+
+        _truncatedFiles.Remove(name);
         _backlog.Remove(name);
         ArchivingLog.Archived(_context.Log, name);
         return null;

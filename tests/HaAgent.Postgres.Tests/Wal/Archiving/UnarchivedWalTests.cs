@@ -62,11 +62,17 @@ public class UnarchivedWalTests
     [InlineData("cp ../archive/%f %p && test $(wc -c <%p) -gt 4")] // Fails after writing the part, as gunzip does.
     public async Task KeepsASegment_WhileTheArchiveHasOnlyAPartOfIt(string restoreCommand)
     {
+        // The operator deletes the part at the worst moment: just after archive_command has skipped the file.
+        const string SkipsExistingFile = "test -f ../archive/%f || cp %p ../archive/%f || exit 1";
+        const string DeletesOnRequest = "if rm ../archive/%f.delete; then rm ../archive/%f; fi";
         await using var a = await StartPrimaryAsync(change: configuration =>
         {
             EnableArchiving(configuration);
-            GetParameters(configuration)["archive_command"] = "test -f ../archive/%f || cp %p ../archive/%f";
-            configuration["postgresql"]!["recovery_conf"] = new JsonObject { ["restore_command"] = restoreCommand };
+            GetParameters(configuration)["archive_command"] = $"{SkipsExistingFile}; {DeletesOnRequest}";
+            configuration["postgresql"]!["recovery_conf"] = new JsonObject
+            {
+                ["restore_command"] = $"touch ../archive/%f.read; {restoreCommand}",
+            };
         });
         await using var b = await a.StartReplicaAsync("b");
         var truncated = await WriteAsync(a);
@@ -79,7 +85,9 @@ public class UnarchivedWalTests
         Directory.Move(prepared, GetArchive(a));
 
         await WaitUntilArchivedAsync(a, last, remaining: 1);
-        File.Delete(Path.Combine(GetArchive(a), truncated.Name));
+        var part = Path.Combine(GetArchive(a), truncated.Name);
+        await Eventually.HoldsAsync("the part is read", WaitTimeout, () => File.Exists(part + ".read"), Cancellation);
+        await File.WriteAllTextAsync(part + ".delete", "", Cancellation);
         await WaitUntilArchivedAsync(a, truncated);
     }
 
