@@ -63,8 +63,6 @@ public sealed partial class TestNode : IAsyncDisposable
 
     public string Name => Configuration.Name;
     public string DataDirectory => Configuration.DataDirectory;
-
-    private string NotifyDirectory => Path.Join(DataDirectory, "pg_notify");
     public string ConfigurationFile => Path.Combine(RootDirectory, "haagent.yml");
     public string LogFile => Path.Combine(RootDirectory, "agent.log");
     public RestClient Rest { get; }
@@ -199,6 +197,8 @@ public sealed partial class TestNode : IAsyncDisposable
         await Agent.KillAsync();
         LinuxProcesses.KillAll(() => LinuxProcesses.FindByWorkingDirectory(RootDirectory));
     }
+
+    private string NotifyDirectory => Path.Join(DataDirectory, "pg_notify");
 
     /// <summary>
     /// Makes every start of PostgreSQL fail, until <see cref="AllowPostgresStart"/>. A running server is not affected.

@@ -30,7 +30,7 @@ internal sealed class BacklogArchiver : IAsyncDisposable
     /// <summary>Held during a pass over the backlog, and by a job that changes <c>pg_wal</c>.</summary>
     private readonly SemaphoreSlim _gate = new(1, 1);
 
-    /// <summary>The files of which the archive has had only a part. Guarded by <see cref="_gate"/>.</summary>
+    /// <summary>The segments whose archived copy was found truncated. Guarded by <see cref="_gate"/>.</summary>
     private readonly HashSet<string> _truncatedFiles = [];
     private volatile CancellationTokenSource _interruption = new();
     private volatile bool _shouldYield;
@@ -304,8 +304,8 @@ internal sealed class BacklogArchiver : IAsyncDisposable
             return $"restore_command delivers only a part of {name}; if the archived file is incomplete, delete it";
         }
 
-        // The command's success is no proof for such a file. The command may have skipped the part just before the
-        // operator deleted it, and the archive then has nothing.
+        // After a truncation, the exit code of archive_command is no proof. The command may have skipped the existing
+        // file just before the operator deleted it, which leaves the archive without the segment.
         var needsProof = _truncatedFiles.Contains(name);
         if (needsProof && !await _commands.IsInArchiveAsync(name, path, MinTimeout, cancellationToken))
         {

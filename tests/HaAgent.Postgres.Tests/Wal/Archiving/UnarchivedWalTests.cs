@@ -62,7 +62,7 @@ public class UnarchivedWalTests
     [InlineData("cp ../archive/%f %p && test $(wc -c <%p) -gt 4")] // Fails after writing the part, as gunzip does.
     public async Task KeepsASegment_WhileTheArchiveHasOnlyAPartOfIt(string restoreCommand)
     {
-        // The operator deletes the part at the worst moment: just after archive_command has skipped the file.
+        // The operator deletes the truncated file at the worst moment: just after archive_command has skipped it.
         const string SkipsExistingFile = "test -f ../archive/%f || cp %p ../archive/%f || exit 1";
         const string DeletesOnRequest = "if rm ../archive/%f.delete; then rm ../archive/%f; fi";
         await using var a = await StartPrimaryAsync(change: configuration =>
