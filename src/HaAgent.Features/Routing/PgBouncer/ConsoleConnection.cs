@@ -66,7 +66,11 @@ internal sealed class ConsoleConnection(SqlAddress address, UserCredentials user
     }
 
     /// <summary>Completes when the connection is closed or has input. Never throws.</summary>
-    /// <remarks>The caller may stop waiting, and send another command.</remarks>
+    /// <remarks>
+    /// The caller may stop waiting, and send another command. Without TLS, the wait can also end for no reason, if .NET
+    /// handles the socket's notification of a response after that response has been read. Only a command shows whether
+    /// the pooler has exited.
+    /// </remarks>
     public Task WaitForInputAsync() => _input ??= PeekAsync(_session?.TakeStream() ?? Stream.Null);
 
     /// <summary>Sends commands that return no rows.</summary>

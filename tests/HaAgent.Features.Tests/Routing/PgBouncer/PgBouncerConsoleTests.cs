@@ -59,18 +59,25 @@ public sealed class PgBouncerConsoleTests : IDisposable
             """
         );
         await using var console = Connect(SqlAddress.Parse(pooler.Address)!, new() { ["sslmode"] = sslMode });
+        var timeout = TimeSpan.FromSeconds(30);
 
         // Both a command and a reconnection can follow a wait that has not ended.
         foreach (var reconnects in (bool[])[false, false, true])
         {
             await (reconnects ? console.DisposeAsync() : ValueTask.CompletedTask);
-            Assert.Single(await console.GetDatabasesAsync(Token));
-            Assert.False(console.WaitForInputAsync().IsCompleted);
+            await Eventually.HoldsAsync("a wait is pending", timeout, PollAndBeginWaitAsync, Token);
         }
 
         await pooler.Process.KillAsync();
 
-        await console.WaitForInputAsync().WaitAsync(TimeSpan.FromSeconds(30), Token);
+        await console.WaitForInputAsync().WaitAsync(timeout, Token);
+
+        // A wait may end without input. The test then polls again, as the agent does.
+        async Task<bool> PollAndBeginWaitAsync()
+        {
+            Assert.Single(await console.GetDatabasesAsync(Token));
+            return !console.WaitForInputAsync().IsCompleted;
+        }
     }
 
     [Fact]
