@@ -109,10 +109,20 @@ public class ClusterRestoreTests : OperationsTestBase
     [InlineData("rebuild", false)]
     public async Task Finishes_WhenItsExecutorIsKilled(string action, bool killsHost)
     {
+        const string Approval = "POST /approve-operation";
         var leader = await StartWithBackupAsync(new() { Nodes = 2 });
         await leader.QueryAsync("SELECT pg_create_restore_point('one')::text; INSERT INTO t VALUES (2)");
         await RunAsync("restore --force --inspect --to-name one");
+        var approvals = CountLogLines(leader, Approval);
         var resume = action == "inspect" ? null : RunAsync("operation resume --force");
+        if (resume is not null)
+        {
+            // The next step can begin before the command has received its response, and the command rightly fails if
+            // that is lost. It sends the approval only afterward.
+            await Eventually.HoldsAsync("the command has its response", LongTimeout, () =>
+                CountLogLines(leader, Approval) > approvals
+            );
+        }
 
         (await KillExecutorAsync(action, killsHost)).Start();
         await (resume ?? RunAsync("operation resume --force"));
