@@ -117,8 +117,8 @@ public class ClusterRestoreTests : OperationsTestBase
         var resume = action == "inspect" ? null : RunAsync("operation resume --force");
         if (resume is not null)
         {
-            // The next step can begin before the command has received its response, and the command rightly fails if
-            // that is lost. It sends the approval only afterward.
+            // The next step can begin before the agent has responded to haagentctl, which would fail if the agent were
+            // killed then. haagentctl sends its approval only after it has received the response.
             await Eventually.HoldsAsync("the command has its response", LongTimeout, () =>
                 CountLogLines(leader, Approval) > approvals
             );

@@ -67,9 +67,9 @@ internal sealed class ConsoleConnection(SqlAddress address, UserCredentials user
 
     /// <summary>Completes when the connection is closed or has input. Never throws.</summary>
     /// <remarks>
-    /// The caller may stop waiting, and send another command. Without TLS, the wait can also end for no reason, if .NET
-    /// handles the socket's notification of a response after that response has been read. Only a command shows whether
-    /// the pooler has exited.
+    /// The caller may stop waiting, and send another command. Without TLS, a spurious wakeup is possible: .NET may
+    /// handle the socket's readiness event after the previous response has already been read. Only the next command
+    /// shows whether the pooler has exited.
     /// </remarks>
     public Task WaitForInputAsync() => _input ??= PeekAsync(_session?.TakeStream() ?? Stream.Null);
 

@@ -72,7 +72,7 @@ public sealed class PgBouncerConsoleTests : IDisposable
 
         await console.WaitForInputAsync().WaitAsync(timeout, Token);
 
-        // A wait may end without input. The test then polls again, as the agent does.
+        // After a spurious wakeup, the test queries the pooler again, as the agent does.
         async Task<bool> PollAndBeginWaitAsync()
         {
             Assert.Single(await console.GetDatabasesAsync(Token));
