@@ -7,15 +7,18 @@ namespace HaAgent.Testing.Versions;
 /// <summary>Compares the stable formats with their samples in <c>tests/Formats/VERSION</c>.</summary>
 /// <remarks>
 /// A sample is a set of facts: the fields of a <c>.json</c> file, or the lines of any other file. A test fails if the
-/// code no longer produces one of them. Until a version is released, its samples are simply recorded again. Exact
-/// snapshots would be regenerated for every addition, and a removal would then be overlooked.
+/// code no longer produces one of them. Exact snapshots would be regenerated for every addition, and a removal would
+/// then be overlooked. The samples of a released version never change: <c>tests/Formats/VERSION.sha256</c> has their
+/// checksums.
 /// </remarks>
 public static class RecordedFormats
 {
     /// <summary>If this variable names a version, the tests first write the samples of that version.</summary>
     private const string RecordVariable = "HAAGENT_RECORD_FORMATS";
 
-    private const string RecordCommand = $"{RecordVariable}=MAJOR.MINOR dotnet test --filter RecordedSampleTests";
+    private const string RecordCommand = $"{RecordVariable}=VERSION dotnet test --filter RecordedSampleTests";
+
+    private const string ChecksumExtension = ".sha256";
 
     private static readonly JsonSerializerOptions Layout = new()
     {
@@ -36,13 +39,29 @@ public static class RecordedFormats
     {
         if (Environment.GetEnvironmentVariable(RecordVariable) is { Length: > 0 } version)
         {
-            var file = Path.Join(Root, version, name);
-            Directory.CreateDirectory(Path.GetDirectoryName(file)!);
-            File.WriteAllText(file, IsJson(name) ? JsonNode.Parse(text)!.ToJsonString(Layout) + "\n" : text);
+            Record(version, name, text);
         }
 
         FindSamples(name).ForEach(file => Compare(file, text, "no longer produces"));
     }
+
+    /// <summary>Writes a sample.</summary>
+    /// <exception cref="InvalidOperationException">The version has been released.</exception>
+    public static void Record(string version, string name, string text)
+    {
+        var directory = Path.GetFullPath(Path.TrimEndingDirectorySeparator(version), Root);
+        if (File.Exists(directory + ChecksumExtension))
+        {
+            throw new InvalidOperationException($"Version {version} has been released. Record the next version.");
+        }
+
+        var file = Path.Join(directory, name);
+        Directory.CreateDirectory(Path.GetDirectoryName(file)!);
+        File.WriteAllText(file, IsJson(name) ? JsonNode.Parse(text)!.ToJsonString(Layout) + "\n" : text);
+    }
+
+    /// <summary>Returns the text of a sample in each version that has it.</summary>
+    public static List<string> ReadSamples(string name) => FindSamples(name).ConvertAll(File.ReadAllText);
 
     /// <summary>
     /// Checks a record that versions exchange. It must still be written as recorded, and each sample must be read
@@ -62,6 +81,11 @@ public static class RecordedFormats
         {
             var sample = File.ReadAllText(file);
             Compare(file, Rewrite(sample), "no longer reads");
+            if (!IsJson(name) && Rewrite(sample) != sample)
+            {
+                throw new InvalidDataException($"The code no longer writes {name} byte for byte as it was recorded.");
+            }
+
             if (allowsNewFields && IsJson(name) && JsonNode.Parse(sample) is JsonObject extended)
             {
                 extended["added_later"] = 1;

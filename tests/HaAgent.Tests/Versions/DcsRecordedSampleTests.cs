@@ -165,6 +165,29 @@ public sealed class DcsRecordedSampleTests
             cluster => cluster.Recovery
         );
 
+    /// <summary>The value names the challenger. Only the presence and the version of the key are read.</summary>
+    [Fact]
+    public void KeepsChallenge() => Assert.All(ReadSamples("dcs/haagent/challenge.txt"), sample =>
+        {
+            var cluster = Parse("haagent/challenge", sample);
+            Assert.NotEqual(DcsVersion.Absent, cluster.ChallengeVersion);
+            Assert.Empty(cluster.Unreadable);
+        });
+
+    /// <summary>The value is for operators. Only the presence and the version of the key are read.</summary>
+    [Fact]
+    public void KeepsVoluntaryFailover()
+    {
+        const string Name = "dcs/haagent/voluntary_failover.json";
+        AssertWritten(Name, VoluntaryFailover.Write(First));
+        Assert.All(ReadSamples(Name), sample =>
+        {
+            var cluster = Parse("haagent/voluntary_failover", sample);
+            Assert.NotEqual(DcsVersion.Absent, cluster.VoluntaryFailoverVersion);
+            Assert.Empty(cluster.Unreadable);
+        });
+    }
+
     [Fact]
     public void KeepsPoolerPause() =>
         AssertKey(

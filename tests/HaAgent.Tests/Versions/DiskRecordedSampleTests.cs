@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.Features.Routing.PgBouncer;
 using HaAgent.Features.Runbooks;
 using HaAgent.Features.Runbooks.Cutover;
 using HaAgent.Guard.Deadlines;
@@ -8,11 +9,13 @@ using HaAgent.Model.Values;
 using HaAgent.Platform.Linux;
 using HaAgent.Postgres.Configuration.Files;
 using HaAgent.Postgres.Configuration.Settings;
+using HaAgent.Postgres.Provisioning.Directories;
 using HaAgent.Postgres.Server.Control;
 using HaAgent.Postgres.Server.Monitoring;
 using HaAgent.Postgres.Server.Persistence;
 using HaAgent.Testing;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using static HaAgent.Testing.Versions.RecordedFormats;
 
 namespace HaAgent.Tests.Versions;
@@ -21,6 +24,7 @@ namespace HaAgent.Tests.Versions;
 public sealed class DiskRecordedSampleTests : IDisposable
 {
     private const string ClusterPrefix = "/service/demo/";
+    private const string SampleParent = "/var/lib/postgresql";
     private const string BootId = "00112233-4455-6677-8899-aabbccddeeff";
 
     private readonly TempDirectory _directory = TempDirectory.Create("formats");
@@ -36,7 +40,7 @@ public sealed class DiskRecordedSampleTests : IDisposable
             ["authentication"] = JsonNode.Parse("""{"superuser":{"username":"a"},"replication":{"username":"b"}}"""),
         };
         var options = PostgresOptions.Read(new JsonObject { ["postgresql"] = section }, "demo", "a");
-        _context = new(options, [], TimeProvider.System, NullLogger.Instance, NullLogger.Instance);
+        _context = new(options, [], new FakeTimeProvider(SampleRecords.Time), NullLogger.Instance, NullLogger.Instance);
     }
 
     private PostgresOptions Options => _context.Options;
@@ -103,6 +107,12 @@ public sealed class DiskRecordedSampleTests : IDisposable
         );
         marker.RecordAcceptedConnections();
         AssertWritten("disk/data.haagent-creating.served.txt", ReadFile("data.haagent-creating"));
+        Assert.All(ReadSamples("disk/data.haagent-creating.served.txt"), sample =>
+        {
+            File.WriteAllText(Path.Join(Parent, "data.haagent-creating"), sample);
+            Assert.True(marker.ServerHasAcceptedConnections);
+            Assert.Empty(marker.Tablespaces);
+        });
     }
 
     [Fact]
@@ -149,6 +159,77 @@ public sealed class DiskRecordedSampleTests : IDisposable
         AssertFile("data.haagent-approved-runbook", ".txt", operation, local.Approve, () =>
             local.IsApproved(operation) ? operation : null
         );
+    }
+
+    [Fact]
+    public void KeepsMarkerOfReplacedData()
+    {
+        const string Name = "disk/haagent.replaced.txt";
+        const string SystemIdentifier = "7710413840860529352";
+        var wal = Directory.CreateDirectory(Path.Join(Parent, "wal")).FullName;
+        Directory.CreateDirectory(Path.Join(Options.DataDirectory, "global"));
+        var link = Directory.CreateSymbolicLink(Path.Join(Options.DataDirectory, "pg_wal"), wal).FullName;
+
+        KeptCopy.Create(_context, [new(link, wal, Prefix: "")], SystemIdentifier);
+
+        var marker = Path.Join(Assert.Single(KeptCopy.FindAll(Options.DataDirectory)).Location, "haagent.replaced");
+        AssertWritten(Name, ReadFile(Path.GetRelativePath(Parent, marker)));
+        Assert.All(ReadSamples(Name), sample =>
+        {
+            File.WriteAllText(marker, sample);
+            var copy = Assert.Single(KeptCopy.FindAll(Options.DataDirectory));
+            Assert.Equal(SystemIdentifier, copy.ReplacementSystem);
+            Assert.Equal([$"{SampleParent}/wal.replaced-20300102T030405.000Z"], copy.Linked);
+        });
+    }
+
+    [Fact]
+    public async Task KeepsListOfWorkDirectories()
+    {
+        const string Name = "disk/directories.txt";
+        foreach (var sample in ReadSamples(Name))
+        {
+            var exchange = new DataExchange(_context, 7);
+            await exchange.BeginAsync();
+            string[] listed =
+            [
+                exchange.CreateDirectoryFor($"{Parent}/wal", "old"),
+                exchange.CreateDirectoryFor($"{Parent}/tablespace", "new"),
+            ];
+            AssertWritten(Name, ReadFile("data.haagent-work/7/directories"));
+
+            // The cleanup finds the other work directories only through this list.
+            File.WriteAllText(
+                Path.Join(exchange.Root, "directories"),
+                sample.Replace(SampleParent, Parent, StringComparison.Ordinal)
+            );
+            await exchange.DeleteNewAsync();
+            Assert.DoesNotContain(listed, Directory.Exists);
+        }
+    }
+
+    /// <summary>A new process resumes the databases that its predecessor has left paused.</summary>
+    [Fact]
+    public void KeepsListOfPausedDatabases()
+    {
+        var file = Path.Join(Parent, "databases.ini");
+        var pooler = new JsonObject { ["address"] = "127.0.0.1:6432", ["databases_file"] = file };
+        var options = PgBouncerOptions.Read(new() { ["haagent"] = new JsonObject { ["pgbouncer"] = pooler } })!;
+        var context = new PoolerContext(Dcs: null!, new(), TimeProvider.System, NullLogger.Instance)
+        {
+            OutageMark = new("demo"),
+        };
+        Assert.All(ReadSamples("disk/databases.ini.paused.txt"), sample =>
+        {
+            File.WriteAllText($"{file}.paused", sample);
+            var pause = new OutagePause(
+                context,
+                options,
+                context.CreateConsole(new("127.0.0.1", 6432), options),
+                wake: () => { }
+            );
+            Assert.Equal(["app", "reports"], pause.DueDatabases);
+        });
     }
 
     /// <summary>The presence of these files determines whether the agent keeps or deletes data.</summary>
@@ -215,7 +296,9 @@ public sealed class DiskRecordedSampleTests : IDisposable
     }
 
     private string ReadFile(string file) =>
-        File.ReadAllText(Path.Join(Parent, file)).Replace(ProcFs.ReadBootId(), BootId, StringComparison.Ordinal);
+        File.ReadAllText(Path.Join(Parent, file))
+            .Replace(ProcFs.ReadBootId(), BootId, StringComparison.Ordinal)
+            .Replace(Parent, SampleParent, StringComparison.Ordinal);
 
     private NodeRecordFile OpenRecord() =>
         NodeRecordFile.OpenAsync(Options, ClusterPrefix, TimeProvider.System, NullLogger.Instance).Result;
