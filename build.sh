@@ -268,7 +268,7 @@ find_sdk() {
   command -v dotnet >/dev/null || PATH="$PATH:${DOTNET_ROOT:-$HOME/.dotnet}:/usr/share/dotnet:/usr/lib/dotnet"
   # This also fails if no installed SDK matches global.json.
   dotnet --version >/dev/null 2>&1 ||
-    die 'the .NET 10 SDK is missing. See https://learn.microsoft.com/dotnet/core/install/linux'
+    die 'the .NET 11 SDK is missing. See https://learn.microsoft.com/dotnet/core/install/linux'
   # The compiled test programs find the runtime through this variable if it is not in a default location.
   local directory
   directory=$(dirname -- "$(readlink -f -- "$(command -v dotnet)")")

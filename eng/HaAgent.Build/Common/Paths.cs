@@ -30,7 +30,7 @@ internal static class Paths
     /// <summary>Returns the path of the executable that a Release build of a project produces.</summary>
     /// <param name="project">The project's directory, either absolute or relative to the repository.</param>
     public static string GetExecutable(string project) =>
-        Path.Combine(Root, project, "bin/Release/net10.0", Path.GetFileName(project));
+        Path.Combine(Root, project, "bin/Release/net11.0", Path.GetFileName(project));
 
     public static string ToRelative(string path) => Path.GetRelativePath(Root, path);
 

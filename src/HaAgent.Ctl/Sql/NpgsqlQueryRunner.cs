@@ -103,7 +103,7 @@ internal sealed class NpgsqlQueryRunner(Func<string, string?> getVariable) : IQu
     private static string GetMessage(Exception exception) =>
         exception is PostgresException server
             ? $"{server.InvariantSeverity}:  {server.MessageText}"
-            : (exception.InnerException ?? exception).Message;
+            : exception.GetBaseException().Message;
 
     private static async Task<bool> IsInRecoveryAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {

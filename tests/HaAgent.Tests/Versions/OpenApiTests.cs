@@ -134,7 +134,7 @@ public class OpenApiTests
             };
             operation.RequestBody = new OpenApiRequestBody
             {
-                Content = new Dictionary<string, OpenApiMediaType> { ["application/json"] = json },
+                Content = new Dictionary<string, IOpenApiMediaType> { ["application/json"] = json },
             };
         }
 

@@ -36,6 +36,8 @@ internal sealed class HttpServer(HttpServerOptions options) : IConnectionListene
     /// <summary>Creates an application that reads no configuration files and no environment variables.</summary>
     public static WebApplicationBuilder CreateBuilder(Action<JsonSerializerOptions> configureJson)
     {
+        // Patroni ignores a fragment, which a health check sends if it was configured with a whole URL.
+        AppContext.SetSwitch("Microsoft.AspNetCore.Server.Kestrel.AllowFragmentInRequestTarget", true);
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ContentRootPath = "/" });
         builder.WebHost.UseKestrelCore();
         builder.Services.AddRoutingCore();

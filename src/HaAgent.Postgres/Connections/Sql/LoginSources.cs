@@ -31,7 +31,6 @@ internal static class LoginSources
             ClientEncoding = PostgresConnections.Unconverted,
             Encoding = ServerText.EncodingName,
             Pooling = false,
-            Multiplexing = false,
             Enlist = false,
             Timeout = ConnectTimeoutSeconds,
             CommandTimeout = 0, // every command has a deadline of its own

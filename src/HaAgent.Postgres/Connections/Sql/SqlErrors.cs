@@ -12,7 +12,7 @@ internal static class SqlErrors
             PostgresException server => $"{server.SqlState}: {server.MessageText}",
             not NpgsqlException => e.Message,
             _ when TlsErrorText.TryDescribe(e) is { } tlsError => $"TLS failed: {tlsError}",
-            { InnerException: { } inner } when inner.Message != e.Message => $"{e.Message} ({inner.Message})",
+            _ when e.GetBaseException().Message is var cause && cause != e.Message => $"{e.Message} ({cause})",
             _ => e.Message,
         };
 }

@@ -17,7 +17,7 @@ namespace HaAgent.Postgres.Server.Processes;
 /// not been reused.
 /// </para>
 /// <para>
-/// <see cref="System.Diagnostics.Process"/> is unsuitable. It cannot redirect output to a file, and PostgreSQL's
+/// <see cref="System.Diagnostics.Process"/> is unsuitable. The postmaster would remain a child of the agent, and its
 /// children would inherit ignored signals. In contrast, this class resets all signal dispositions and the signal mask.
 /// </para>
 /// </remarks>
