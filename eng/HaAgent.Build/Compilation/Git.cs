@@ -15,10 +15,6 @@ internal static class Git
     public static Task<string> FindEarlierReleaseAsync(CancellationToken cancellation) =>
         TryRunAsync(["describe", "--tags", "--abbrev=0", "--match", "v[0-9]*", "HEAD^"], cancellation);
 
-    /// <summary>Returns the ID of the commit, or an empty string.</summary>
-    public static Task<string> FindHeadAsync(CancellationToken cancellation) =>
-        TryRunAsync(["rev-parse", "--short", "HEAD"], cancellation);
-
     /// <summary>Returns the time of the commit, or the current time if there is no commit.</summary>
     public static async Task<DateTimeOffset> GetCommitTimeAsync(CancellationToken cancellation)
     {
