@@ -6,10 +6,8 @@ using HaAgent.Core.State.Requests;
 namespace HaAgent.Core.Decisions;
 
 /// <summary>The result of checking whether a request from the REST API can be carried out.</summary>
-internal abstract record AdmissionResult
+internal closed record AdmissionResult
 {
-    private AdmissionResult() { }
-
     public sealed record Admitted : AdmissionResult;
 
     /// <summary>The request is rejected with this outcome and response text.</summary>

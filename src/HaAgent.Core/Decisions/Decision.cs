@@ -13,7 +13,7 @@ namespace HaAgent.Core.Decisions;
 /// <summary>
 /// The next action of this node, with its reason. Each iteration of the HA loop produces exactly one decision.
 /// </summary>
-public abstract record Decision
+public closed record Decision
 {
     private Decision(Reason reason) => Reason = reason;
 

@@ -6,7 +6,7 @@ namespace HaAgent.Core.Node;
 /// A procedure that spans several iterations of the HA loop, such as a switchover or a restart. A node runs at most one
 /// at a time.
 /// </summary>
-public abstract record Procedure
+public closed record Procedure
 {
     /// <summary>
     /// The name of the procedure, as shown in the "already in progress" response to a conflicting request.

@@ -146,7 +146,6 @@ internal sealed class QueryCommand : CtlCommand
                 context.FormatCurrentTime(),
                 $"ERROR, SQLSTATE: {reason}"
             ),
-            _ => throw new UnreachableException(),
         };
         context.Terminal.Out.Write(text);
         if (result is not QueryOutcome.Rows)

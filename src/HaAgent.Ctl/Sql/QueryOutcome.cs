@@ -3,10 +3,8 @@ using System.Text.Json.Nodes;
 namespace HaAgent.Ctl.Sql;
 
 /// <summary>The outcome of a query.</summary>
-internal abstract record QueryOutcome
+internal closed record QueryOutcome
 {
-    private QueryOutcome() { }
-
     /// <summary>The result set. <see cref="Columns"/> is empty if the statement returns no result set.</summary>
     public sealed record Rows(string[] Columns, IReadOnlyList<JsonNode?[]> Values) : QueryOutcome;
 

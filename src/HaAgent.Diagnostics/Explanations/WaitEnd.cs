@@ -5,10 +5,8 @@ namespace HaAgent.Diagnostics.Explanations;
 /// <summary>
 /// How a decision to wait ends. docs/develop/rules.md prints the texts, which have no final period.
 /// </summary>
-internal abstract record WaitEnd
+internal closed record WaitEnd
 {
-    private WaitEnd() { }
-
     /// <summary>The member is serving in its role, and waits for nothing.</summary>
     public sealed record SteadyState : WaitEnd;
 

@@ -94,7 +94,6 @@ internal sealed class SettingsSource : ISettingsSource
         {
             HaSettingsResult.Accepted accepted => LogAndAnnotate(accepted),
             HaSettingsResult.Rejected rejected => throw new ConfigurationException(rejected.Problem),
-            _ => throw new System.Diagnostics.UnreachableException(),
         };
     }
 

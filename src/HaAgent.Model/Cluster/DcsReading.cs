@@ -3,10 +3,8 @@ using HaAgent.Model.Values;
 namespace HaAgent.Model.Cluster;
 
 /// <summary>The result of reading the DCS: a snapshot, or the reason why none is available.</summary>
-public abstract record DcsReading
+public closed record DcsReading
 {
-    private DcsReading() { }
-
     /// <summary>
     /// A consistent snapshot, from a linearizable read or from the cache. The cache is filled by such a read and kept
     /// current by a watch.

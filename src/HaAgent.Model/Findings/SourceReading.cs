@@ -6,7 +6,7 @@ namespace HaAgent.Model.Findings;
 [JsonPolymorphic(TypeDiscriminatorPropertyName = "kind")]
 [JsonDerivedType(typeof(Observation), "observed")]
 [JsonDerivedType(typeof(NotObserved), "not_observed")]
-public abstract record SourceReading
+public closed record SourceReading
 {
     /// <summary>Returns the reading as it is after more time has passed.</summary>
     public virtual SourceReading AgedBy(TimeSpan time) => this;

@@ -3,10 +3,8 @@ using HaAgent.Model.Values;
 namespace HaAgent.Model.Server;
 
 /// <summary>The state of the data directory.</summary>
-public abstract record DataDirectory
+public closed record DataDirectory
 {
-    private DataDirectory() { }
-
     /// <summary>The directory is missing, or contains only hidden entries and <c>lost+found</c>.</summary>
     public sealed record Empty : DataDirectory;
 

@@ -3,10 +3,8 @@ using HaAgent.Model.Values;
 namespace HaAgent.Model.Server;
 
 /// <summary>The postmaster of the data directory.</summary>
-public abstract record ServerProcess
+public closed record ServerProcess
 {
-    private ServerProcess() { }
-
     /// <summary>Whether a postmaster runs, or must be assumed to run.</summary>
     public bool IsRunning => this is Running or Unknown;
 

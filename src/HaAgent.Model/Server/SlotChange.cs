@@ -3,7 +3,7 @@ using HaAgent.Model.Values;
 namespace HaAgent.Model.Server;
 
 /// <summary>A change to one replication slot of the local server.</summary>
-public abstract record SlotChange(string Name)
+public closed record SlotChange(string Name)
 {
     public sealed record CreatePhysical(string Name) : SlotChange(Name);
 

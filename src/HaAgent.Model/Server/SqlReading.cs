@@ -4,10 +4,8 @@ using HaAgent.Model.Values;
 namespace HaAgent.Model.Server;
 
 /// <summary>The result of the probe query, or the reason why there is none.</summary>
-public abstract record SqlReading
+public closed record SqlReading
 {
-    private SqlReading() { }
-
     /// <summary>
     /// The query has not run yet, has timed out or has failed. The server counts as neither healthy nor dead (S6 in
     /// docs/develop/invariants.md).

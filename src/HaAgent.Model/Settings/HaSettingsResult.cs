@@ -3,10 +3,8 @@ using System.Collections.Immutable;
 namespace HaAgent.Model.Settings;
 
 /// <summary>The result of <see cref="HaSettingsReader.Read"/>.</summary>
-public abstract record HaSettingsResult
+public closed record HaSettingsResult
 {
-    private HaSettingsResult() { }
-
     /// <summary>The configuration is usable.</summary>
     /// <param name="Settings">The effective settings.</param>
     /// <param name="Notices">

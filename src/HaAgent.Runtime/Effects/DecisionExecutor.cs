@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
@@ -31,103 +30,59 @@ internal sealed class DecisionExecutor(
     public void Execute(NodeView view, Decision decision)
     {
         handlers.Failsafe.DeleteObsoletePromise(view.State);
-        switch (decision)
+
+        // The compiler checks that a switch expression covers every decision. It does not check a switch statement.
+        Action effect = decision switch
         {
-            case Decision.Wait { CouldHaveWon: true }:
-                loop.Node.Apply(new YieldedToCandidate(view.At));
-                break;
-            case Decision.Wait:
-                break;
-            case Decision.PollPeers poll:
-                handlers.Peers.Start(view, poll.Peers, poll.Timeout);
-                break;
-            case Decision.RequestFailsafe request:
-                handlers.Failsafe.RequestPromises(view, request);
-                break;
-            case Decision.StartJob start:
-                StartJob(start);
-                break;
-            case Decision.CancelJob cancel:
-                handlers.Jobs.Cancel(cancel.JobId);
-                break;
-            case Decision.RespondToPermissionRequest permission:
-                handlers.Jobs.RespondToPermissionRequest(permission.JobId, permission.IsGranted);
-                break;
-            case Decision.Fence fence:
-                Fence(view, fence);
-                break;
-            case Decision.KillServer:
-                KillServer(view);
-                break;
-            case Decision.ResolveScheduledRestart schedule:
-                ResolveScheduledRestart(view, schedule);
-                break;
-            case Decision.AdmitRequest admit:
-                handlers.Requests.Admit(view, admit.RequestId);
-                break;
-            case Decision.RejectRequest rejection:
-                handlers.Requests.Reject(rejection);
-                break;
-            case Decision.Exit exit:
-                Exit(view, exit);
-                break;
-            default:
-                SendDcsRequest(view, decision);
-                break;
+            Decision.Wait wait => () => Wait(view, wait),
+            Decision.PollPeers poll => () => handlers.Peers.Start(view, poll.Peers, poll.Timeout),
+            Decision.RequestFailsafe request => () => handlers.Failsafe.RequestPromises(view, request),
+            Decision.StartJob start => () => StartJob(start),
+            Decision.CancelJob cancel => () => handlers.Jobs.Cancel(cancel.JobId),
+            Decision.RespondToPermissionRequest permission => () =>
+                handlers.Jobs.RespondToPermissionRequest(permission.JobId, permission.IsGranted),
+            Decision.Fence fence => () => Fence(view, fence),
+            Decision.KillServer => () => KillServer(view),
+            Decision.ResolveScheduledRestart schedule => () => ResolveScheduledRestart(view, schedule),
+            Decision.AdmitRequest admit => () => handlers.Requests.Admit(view, admit.RequestId),
+            Decision.RejectRequest rejection => () => handlers.Requests.Reject(rejection),
+            Decision.Exit exit => () => Exit(view, exit),
+            Decision.RenewLease renew => () => handlers.Lock.Renew(view, renew.MayCreate),
+            Decision.AcquireLock acquire => () => AcquireLock(view, acquire),
+            Decision.TakeOverLock takeover => () => TakeOverLock(view, takeover),
+            Decision.ReclaimLock reclaim => () => handlers.Lock.Reclaim(view, reclaim.ExpectedVersion),
+            Decision.CreateFirstLock => () => handlers.Lock.CreateFirstLock(view),
+            Decision.ReleaseLock release => () => handlers.Lock.Release(view, release),
+            Decision.CreateInitializeKey => () => handlers.Records.CreateInitialize(view),
+            Decision.WriteInitializeKey write => () => handlers.Records.WriteInitialize(view, write),
+            Decision.DeleteInitializeKey => () => handlers.Records.DeleteInitialize(view),
+            Decision.DeleteLeaderKey delete => () => handlers.Records.DeleteLeader(view, delete.Version),
+            Decision.WriteConfig write => () => handlers.Records.WriteConfig(view, write, settings.DynamicJson),
+            Decision.ClearFailoverRequest clear => () => handlers.Records.ClearFailover(view, clear),
+            Decision.ReserveTimeline reserve => () => handlers.Records.ReserveTimeline(view, reserve.Next),
+            Decision.SetSwitchoverCandidate set => () => handlers.Records.SetCandidate(view, set.Candidate),
+        };
+        effect();
+    }
+
+    private void Wait(NodeView view, Decision.Wait wait)
+    {
+        if (wait.CouldHaveWon)
+        {
+            loop.Node.Apply(new YieldedToCandidate(view.At));
         }
     }
 
-    private void SendDcsRequest(NodeView view, Decision decision)
+    private void AcquireLock(NodeView view, Decision.AcquireLock acquire)
     {
-        switch (decision)
-        {
-            case Decision.RenewLease renew:
-                handlers.Lock.Renew(view, renew.MayCreate);
-                break;
-            case Decision.AcquireLock acquire:
-                loop.Node.Apply(new LockAttemptStarted(acquire.Origin));
-                handlers.Lock.Acquire(view);
-                break;
-            case Decision.TakeOverLock takeover:
-                loop.Node.Apply(new LockAttemptStarted(LockOrigin.EarlyTakeover));
-                handlers.Lock.TakeOver(view, takeover.Basis);
-                break;
-            case Decision.ReclaimLock reclaim:
-                handlers.Lock.Reclaim(view, reclaim.ExpectedVersion);
-                break;
-            case Decision.CreateFirstLock:
-                handlers.Lock.CreateFirstLock(view);
-                break;
-            case Decision.ReleaseLock release:
-                handlers.Lock.Release(view, release);
-                break;
-            case Decision.CreateInitializeKey:
-                handlers.Records.CreateInitialize(view);
-                break;
-            case Decision.WriteInitializeKey write:
-                handlers.Records.WriteInitialize(view, write);
-                break;
-            case Decision.DeleteInitializeKey:
-                handlers.Records.DeleteInitialize(view);
-                break;
-            case Decision.DeleteLeaderKey delete:
-                handlers.Records.DeleteLeader(view, delete.Version);
-                break;
-            case Decision.WriteConfig write:
-                handlers.Records.WriteConfig(view, write, settings.DynamicJson);
-                break;
-            case Decision.ClearFailoverRequest clear:
-                handlers.Records.ClearFailover(view, clear);
-                break;
-            case Decision.ReserveTimeline reserve:
-                handlers.Records.ReserveTimeline(view, reserve.Next);
-                break;
-            case Decision.SetSwitchoverCandidate setCandidate:
-                handlers.Records.SetCandidate(view, setCandidate.Candidate);
-                break;
-            default:
-                throw new UnreachableException();
-        }
+        loop.Node.Apply(new LockAttemptStarted(acquire.Origin));
+        handlers.Lock.Acquire(view);
+    }
+
+    private void TakeOverLock(NodeView view, Decision.TakeOverLock takeover)
+    {
+        loop.Node.Apply(new LockAttemptStarted(LockOrigin.EarlyTakeover));
+        handlers.Lock.TakeOver(view, takeover.Basis);
     }
 
     private void StartJob(Decision.StartJob start)

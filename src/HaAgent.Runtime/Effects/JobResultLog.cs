@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Server;
 using Microsoft.Extensions.Logging;
@@ -43,7 +42,6 @@ internal static class JobResultLog
             JobResult.Rewound { Outcome: RewindOutcome.NotNeeded } => "no rewind was required",
             JobResult.Rewound { Outcome: RewindOutcome.NotStarted } rewound => $"will be retried: {rewound.Detail}",
             JobResult.Rewound rewound => rewound.Detail,
-            _ => throw new UnreachableException(),
         };
 
     private static bool IsFailure(JobResult result) =>

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using HaAgent.Core.Node;
 using HaAgent.Core.Rules.Fencing;
 using HaAgent.Core.State.Server;
@@ -147,52 +146,46 @@ internal sealed class JobRunner(
                 : new JobResult.Failed(StandbyClusterMessage);
         }
 
-        switch (spec)
+        return spec switch
         {
-            case JobSpec.Bootstrap bootstrap:
-                return await Data.BootstrapAsync(bootstrap, cancellationToken);
-            case JobSpec.BaseBackup backup:
-                return await Data.BaseBackupAsync(backup, cancellationToken);
-            case JobSpec.StartPrimary start:
-                return await StartPrimaryAsync(start, cancellationToken);
-            case JobSpec.StartReplica start:
-                return await Data.StartAsync(start.ToPlan(), Instant.Never, start.Timeout, cancellationToken);
-            case JobSpec.ReplayWal replay:
-                return await new WalReplay(postgres, loop.Clock).RunAsync(replay.Target.Lsn, cancellationToken);
-            case JobSpec.PrePromote script:
-                SetPhase("pre_promote");
-                return JobResult.From(
-                    await scripts.RunAsync("pre_promote", script.Command, script.Timeout, cancellationToken)
-                );
-            case JobSpec.ReceiveRemainingWal receive:
-                return await CatchUpAsync(receive.Remote, cancellationToken);
-            case JobSpec.CheckPromotion check:
-                return await CatchUpAsync(check.Source, cancellationToken);
-            case JobSpec.Promote promote:
-                return TryArmGuard(spec)
-                    ? await Promotion.PromoteAsync(promote, cancellationToken)
-                    : new JobResult.Failed(NoGuardMessage);
-            case JobSpec.StopForHandover stop:
-                return await Shutdown.StopForHandoverAsync(stop, cancellationToken);
-            case JobSpec.StopForRestart stop:
-                return await Shutdown.StopForRestartAsync(stop, cancellationToken);
-            case JobSpec.StopForDemotion:
-                return await Shutdown.StopForDemotionAsync(cancellationToken);
-            case JobSpec.Stop stop:
-                return await Shutdown.StopAsync(stop, cancellationToken);
-            case JobSpec.SendWal send:
-                return await new WalTransfer(postgres, peers, loop.Clock).RunAsync(send, cancellationToken);
-            case JobSpec.CheckDivergence check:
-                return await CheckDivergenceAsync(check, cancellationToken);
-            case JobSpec.Rewind rewind:
-                return await Data.RewindAsync(rewind, RequestPermissionAsync, cancellationToken);
-            case JobSpec.CopySlots copy:
-                return await CopySlotsAsync(copy, cancellationToken);
-            case JobSpec.Discard discard:
-                return await DiscardAsync(discard, cancellationToken);
-            default:
-                throw new UnreachableException();
-        }
+            JobSpec.Bootstrap bootstrap => await Data.BootstrapAsync(bootstrap, cancellationToken),
+            JobSpec.BaseBackup backup => await Data.BaseBackupAsync(backup, cancellationToken),
+            JobSpec.StartPrimary start => await StartPrimaryAsync(start, cancellationToken),
+            JobSpec.StartReplica start => await Data.StartAsync(
+                start.ToPlan(),
+                Instant.Never,
+                start.Timeout,
+                cancellationToken
+            ),
+            JobSpec.ReplayWal replay => await new WalReplay(postgres, loop.Clock).RunAsync(
+                replay.Target.Lsn,
+                cancellationToken
+            ),
+            JobSpec.PrePromote script => await RunPrePromoteAsync(script, cancellationToken),
+            JobSpec.ReceiveRemainingWal receive => await CatchUpAsync(receive.Remote, cancellationToken),
+            JobSpec.CheckPromotion check => await CatchUpAsync(check.Source, cancellationToken),
+            JobSpec.Promote promote => TryArmGuard(spec)
+                ? await Promotion.PromoteAsync(promote, cancellationToken)
+                : new JobResult.Failed(NoGuardMessage),
+            JobSpec.StopForHandover stop => await Shutdown.StopForHandoverAsync(stop, cancellationToken),
+            JobSpec.StopForRestart stop => await Shutdown.StopForRestartAsync(stop, cancellationToken),
+            JobSpec.StopForDemotion => await Shutdown.StopForDemotionAsync(cancellationToken),
+            JobSpec.Stop stop => await Shutdown.StopAsync(stop, cancellationToken),
+            JobSpec.SendWal send => await new WalTransfer(postgres, peers, loop.Clock).RunAsync(
+                send,
+                cancellationToken
+            ),
+            JobSpec.CheckDivergence check => await CheckDivergenceAsync(check, cancellationToken),
+            JobSpec.Rewind rewind => await Data.RewindAsync(rewind, RequestPermissionAsync, cancellationToken),
+            JobSpec.CopySlots copy => await CopySlotsAsync(copy, cancellationToken),
+            JobSpec.Discard discard => await DiscardAsync(discard, cancellationToken),
+        };
+    }
+
+    private async Task<JobResult> RunPrePromoteAsync(JobSpec.PrePromote script, CancellationToken cancellationToken)
+    {
+        SetPhase("pre_promote");
+        return JobResult.From(await scripts.RunAsync("pre_promote", script.Command, script.Timeout, cancellationToken));
     }
 
     private Task<JobResult> CatchUpAsync(Upstream source, CancellationToken cancellationToken) =>

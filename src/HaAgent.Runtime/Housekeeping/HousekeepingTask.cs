@@ -11,7 +11,7 @@ namespace HaAgent.Runtime.Housekeeping;
 /// A piece of routine background work that is due, such as updating a DCS key. Tasks are idempotent, and a failure
 /// never affects the node's role.
 /// </summary>
-internal abstract record HousekeepingTask(string Name)
+internal closed record HousekeepingTask(string Name)
 {
     public sealed record WriteMember(string Json) : HousekeepingTask("member record");
 

@@ -5,10 +5,8 @@ namespace HaAgent.Runtime.Requests;
 /// <summary>
 /// The status of a request. A request is first admitted or rejected, and an admitted request later finishes.
 /// </summary>
-public abstract record RequestStatus
+public closed record RequestStatus
 {
-    private RequestStatus() { }
-
     public sealed record Admitted : RequestStatus;
 
     /// <summary>The request was rejected.</summary>

@@ -6,10 +6,8 @@ namespace HaAgent.Core.Rules.Fencing;
 /// <summary>
 /// A command for the lease guard, the separate process that stops PostgreSQL if the agent misses its deadline.
 /// </summary>
-public abstract record LeaseGuardCommand
+public closed record LeaseGuardCommand
 {
-    private LeaseGuardCommand() { }
-
     /// <summary>Leaves the guard unchanged.</summary>
     public sealed record NoChange : LeaseGuardCommand;
 

@@ -5,7 +5,7 @@ using HaAgent.Model.Values;
 namespace HaAgent.Core.Rules.Requests;
 
 /// <summary>What an admitted request does on this node.</summary>
-internal abstract record RequestPlan
+internal closed record RequestPlan
 {
     /// <summary>Changes the state of the node.</summary>
     /// <param name="Response">Null if the response follows when a procedure has ended.</param>

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Diagnostics;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
@@ -46,7 +45,6 @@ internal static class RequestRules
             AdmissionResult.Admitted => Admit(next),
             // The request is evaluated again in a later iteration, for example when the poll in progress has ended.
             AdmissionResult.Deferred or AdmissionResult.PollFirst or AdmissionResult.CancelJobFirst => null,
-            var result => throw new UnreachableException($"The admission result {result} has no handler."),
         };
     }
 

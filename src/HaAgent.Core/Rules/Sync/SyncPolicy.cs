@@ -20,7 +20,7 @@ internal static class SyncPolicy
     private static readonly TimeSpan CheckpointerReloadTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>One change to <c>/sync</c> or to <c>synchronous_standby_names</c>.</summary>
-    internal abstract record SyncChange
+    internal closed record SyncChange
     {
         /// <summary>Write <c>/sync</c> if the key still has the expected version.</summary>
         public sealed record WriteSyncKey(int Quorum, ImmutableArray<string> Standbys, DcsVersion ExpectedVersion)

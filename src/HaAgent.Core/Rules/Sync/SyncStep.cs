@@ -3,10 +3,8 @@ namespace HaAgent.Core.Rules.Sync;
 /// <summary>
 /// One change to synchronous replication. It must be applied and observed before the next one is planned.
 /// </summary>
-public abstract record SyncStep
+public closed record SyncStep
 {
-    private SyncStep() { }
-
     /// <summary>Writes <c>/sync</c> with this node as the leader.</summary>
     public sealed record WriteElectionQuorum(SyncElectionQuorum To) : SyncStep;
 

@@ -4,10 +4,8 @@ using HaAgent.Model.Values;
 namespace HaAgent.Core.State.Election;
 
 /// <summary>A member's status, or the reason why the status is unavailable.</summary>
-public abstract record PeerResponse
+public closed record PeerResponse
 {
-    private PeerResponse() { }
-
     /// <summary>The member reported its status.</summary>
     /// <param name="Position">
     /// The flush LSN of a primary, or the greater of a standby's receive LSN and replay LSN.

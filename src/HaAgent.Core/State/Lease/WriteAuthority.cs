@@ -3,10 +3,8 @@ using HaAgent.Model.Values;
 namespace HaAgent.Core.State.Lease;
 
 /// <summary>Write authority: the permission for the local server to accept writes until a deadline.</summary>
-public abstract record WriteAuthority
+public closed record WriteAuthority
 {
-    private WriteAuthority() { }
-
     /// <summary>When the authority expires. The server must not be writable from then on.</summary>
     public abstract Instant Until { get; }
 

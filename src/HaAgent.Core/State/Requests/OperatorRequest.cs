@@ -4,7 +4,7 @@ using HaAgent.Model.Values;
 namespace HaAgent.Core.State.Requests;
 
 /// <summary>A request from the REST API or a signal. The rules admit or reject it.</summary>
-public abstract record OperatorRequest
+public closed record OperatorRequest
 {
     private OperatorRequest(string description) => Description = description;
 

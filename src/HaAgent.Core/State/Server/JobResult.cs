@@ -5,10 +5,8 @@ using HaAgent.Model.Values;
 namespace HaAgent.Core.State.Server;
 
 /// <summary>How a job ended.</summary>
-public abstract record JobResult
+public closed record JobResult
 {
-    private JobResult() { }
-
     /// <summary>Returns the result of a job that ends with the given step.</summary>
     internal static JobResult From(StepResult step) => step.Succeeded ? new Done() : new Failed(step.Detail);
 

@@ -8,7 +8,7 @@ namespace HaAgent.Core.State.Server;
 
 /// <summary>Describes a job: work on the local server that takes longer than one loop iteration.</summary>
 /// <remarks>A job makes no decisions. Its specification carries all the parameters that it needs.</remarks>
-public abstract record JobSpec
+public closed record JobSpec
 {
     /// <summary>The label of a restart. Patroni's tools match this text, so it must not change.</summary>
     public const string Restart = "restart";
@@ -16,8 +16,6 @@ public abstract record JobSpec
     /// <summary>The label of a reinitialization. Patroni's tools match this text, so it must not change.</summary>
     public const string Reinitialize = "reinitialize";
     public const string StartAsPrimary = "starting PostgreSQL as primary";
-
-    private JobSpec() { }
 
     /// <summary>
     /// The name of the job in log lines and error responses. Where Patroni has the same job, this is Patroni's text.

@@ -4,10 +4,8 @@ namespace HaAgent.Dcs.Etcd.V2;
 /// Whether a PostgreSQL cluster has keys in etcd's v2 key space, which is separate from the v3 key space and invisible
 /// to v3 clients.
 /// </summary>
-public abstract record V2KeysResult
+public closed record V2KeysResult
 {
-    private V2KeysResult() { }
-
     /// <summary>
     /// There are no v2 keys. Either an etcd member that serves the v2 API found none, or no member serves that API.
     /// </summary>

@@ -72,7 +72,6 @@ internal static partial class ReplicationSlots
                 advance.Name,
                 advance.To.ToString()
             ),
-            _ => throw new System.Diagnostics.UnreachableException(),
         };
 
     private static bool IsAlreadyApplied(SlotChange change, string sqlState) =>
