@@ -170,7 +170,7 @@ internal static class HostileInput
         WithKey(OneOf("members/a", "members/b", "members/c"), Member),
         WithKey(OneOf("members/a", "members/b", "members/x"), Gen.OneOf(Member, Url)),
         WithKey(Text.Select(name => "members/" + name), Member),
-        WithKey(OneOf("leader", "initialize", "optime/leader"), Text),
+        WithKey(OneOf("leader", "initialize"), Text),
         WithKey("failover", Object(("leader", Name), ("member", Name), ("scheduled_at", Date.Select(Quote)))),
         WithKey(
             "sync",

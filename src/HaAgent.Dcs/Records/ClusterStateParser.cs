@@ -46,7 +46,7 @@ internal static class ClusterStateParser
                 : FailoverRequest.None,
             Sync = Find(DcsKeys.Sync) is { } sync ? SyncRecord.Read(sync, problems) : SyncState.Off,
             History = Find(DcsKeys.History) is { } history ? HistoryRecord.Read(history, last.History, problems) : null,
-            Status = StatusRecord.Read(Find(DcsKeys.Status), Find(DcsKeys.LegacyOptime), last.Status, problems),
+            Status = StatusRecord.Read(Find(DcsKeys.Status), last.Status, problems),
             RecreatedSlots = RecreatedSlotsRecord.Read(Find(DcsKeys.RecreatedSlots), last.RecreatedSlots, problems),
             Failsafe = Find(DcsKeys.Failsafe) is { } failsafe ? FailsafeRecord.Read(failsafe, problems) : null,
             FailsafeVersion = Find(DcsKeys.Failsafe)?.Version ?? DcsVersion.Absent,

@@ -37,11 +37,6 @@ public sealed class DcsKeys
     internal const string Deposed = "haagent/deposed";
     internal const string Recovery = "haagent/recovery";
 
-    /// <summary>
-    /// The key that held the leader's LSN before Patroni 2.1. It is read only if the <c>status</c> key is missing.
-    /// </summary>
-    internal const string LegacyOptime = "optime/leader";
-
     /// <summary>Creates the key names for the cluster <paramref name="scope"/>.</summary>
     /// <param name="namespace">
     /// Surrounding slashes are ignored: <c>service</c> and <c>/service/</c> are equivalent.
@@ -133,7 +128,7 @@ public sealed class DcsKeys
             Leader => DcsChange.Leader,
             Failover => DcsChange.Failover,
             Config => DcsChange.Config,
-            Status or LegacyOptime => DcsChange.Status,
+            Status => DcsChange.Status,
             _ => TryParseMemberKey(name, out _) ? DcsChange.Members : DcsChange.Other,
         };
 }

@@ -4,7 +4,7 @@ namespace HaAgent.Model.Cluster;
 /// <param name="Key">The key without the cluster's prefix, for example <c>members/a</c>. Safe to print.</param>
 /// <param name="Problem">What is wrong, for example <c>quorum is not a number from 0 to 1</c>. Safe to print.</param>
 /// <param name="ValueHash">A hash of the value, to detect a change. Comparable only within one process.</param>
-/// <param name="Record">The kind of key; null for the member keys and <c>optime/leader</c>.</param>
+/// <param name="Record">The kind of key; null for the member keys.</param>
 /// <remarks>
 /// Treating the key as absent would be unsafe: without <c>/sync</c>, any replica could win an election. The parser
 /// therefore supplies a substitute. Lower bounds and addresses keep their last good value. A record that grants a

@@ -91,20 +91,13 @@ public sealed class DcsRecordTests
     [InlineData("rubbish", 0, 0, 0)]
     public void ReadsStatusAsObjectOrBareLsn(string value, long optime, int slots, int retained)
     {
-        var status = Parse(("status", value), ("optime/leader", "99")).Status;
+        var status = Parse(("status", value)).Status;
         Assert.Equal(
             ((ulong)optime, slots, retained),
             (status.Optime.Value, status.Slots.Count, status.RetainSlots.Length)
         );
         Assert.Equal(value, status.Raw);
     }
-
-    [Fact]
-    public void ReadsLegacyOptime_WhenStatusIsMissing() =>
-        Assert.Equal(
-            (new Lsn(99), null),
-            (Parse(("optime/leader", "99")).Status.Optime, Parse(("optime/leader", "99")).Status.Raw)
-        );
 
     [Fact]
     public void IgnoresConfig_WhenItIsNotAnObject()

@@ -60,18 +60,6 @@ public sealed class MemberRecordFormatTests
         Assert.Null(member.CheckpointAfterPromote);
     }
 
-    [Fact]
-    public void ReadsMember_InLegacyUrlFormat()
-    {
-        var member = ParseMember(
-            "postgres://u@10.0.0.1:5432/postgres?application_name=http://10.0.0.1:8008/patroni&x=y"
-        );
-        Assert.Equal(
-            ("postgres://u@10.0.0.1:5432/postgres", "http://10.0.0.1:8008/patroni"),
-            (member.ConnUrl, member.ApiUrl)
-        );
-    }
-
     [Theory]
     [InlineData("")]
     [InlineData("[]")]

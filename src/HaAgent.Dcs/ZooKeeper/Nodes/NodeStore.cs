@@ -16,7 +16,6 @@ internal sealed class NodeStore(ZooKeeperConnection connection, ZooKeeperSession
     private static readonly string[] RecordNames =
     [
         .. Enum.GetValues<DcsRecord>().Select(DcsKeys.GetName),
-        DcsKeys.LegacyOptime,
         RenewalRecord.KeyName,
     ];
 

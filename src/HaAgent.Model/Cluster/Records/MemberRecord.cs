@@ -54,12 +54,6 @@ public static class MemberRecord
             LeaseId = key.Lease,
             KeyVersion = key.Version,
         };
-        var legacy = MemberUrl.IsSafeConnUrl(key.Value) ? ReadLegacy(member, key.Value) : null;
-        if (legacy is not null && MemberUrl.IsSafeApiUrl(legacy.ApiUrl ?? ""))
-        {
-            return legacy;
-        }
-
         if (problems.ReadObject(key, record => FieldRule.Check(record, Rules)) is { } json)
         {
             return Read(member, json) with { Raw = key.Value };
@@ -167,29 +161,6 @@ public static class MemberRecord
                 ? TimeSpan.FromSeconds(seconds)
                 : null,
         };
-
-    /// <summary>
-    /// Parses the format of early Patroni versions:
-    /// <c>postgres://host:port/db?application_name=http://host:port/patroni</c>.
-    /// </summary>
-    private static Member ReadLegacy(Member member, string url)
-    {
-        var queryStart = url.IndexOf('?', StringComparison.Ordinal);
-        if (queryStart < 0)
-        {
-            return member with { ConnUrl = url };
-        }
-
-        const string ApiUrlParameterPrefix = "application_name=";
-        var parameter = url[(queryStart + 1)..]
-            .Split('&')
-            .FirstOrDefault(p => p.StartsWith(ApiUrlParameterPrefix, StringComparison.Ordinal));
-        return member with
-        {
-            ConnUrl = url[..queryStart],
-            ApiUrl = parameter is null ? null : Uri.UnescapeDataString(parameter[ApiUrlParameterPrefix.Length..]),
-        };
-    }
 
     private static JsonObject BuildHaAgentFields(MemberRecordFields fields)
     {

@@ -8,8 +8,8 @@ using HaAgent.Model.Values;
 namespace HaAgent.Model.Cluster.Records;
 
 /// <summary>
-/// Reads and writes the <c>status</c> key, a JSON object with the leader's LSN and the LSNs of replication slots. Older
-/// Patroni versions wrote only the leader's LSN as a plain number, either to this key or to <c>optime/leader</c>.
+/// Reads and writes the <c>status</c> key, a JSON object with the leader's LSN and the LSNs of replication slots. As in
+/// Patroni, a plain number is read as the leader's LSN.
 /// </summary>
 public static class StatusRecord
 {
@@ -22,19 +22,14 @@ public static class StatusRecord
     /// Parses the key. If the value is unreadable, the last valid LSNs are kept, because they are still lower bounds
     /// for the current LSNs.
     /// </summary>
-    public static ClusterStatus Read(
-        RecordValue? status,
-        RecordValue? legacyOptime,
-        ClusterStatus lastGood,
-        RecordProblems problems
-    )
+    public static ClusterStatus Read(RecordValue? key, ClusterStatus lastGood, RecordProblems problems)
     {
-        if ((status ?? legacyOptime) is not { } key)
+        if (key is null)
         {
             return ClusterStatus.Empty;
         }
 
-        var raw = status?.Value;
+        var raw = key.Value;
         if (Digits.TryParse(key.Value, out long bareLsn))
         {
             return ClusterStatus.Empty with { Optime = new Lsn((ulong)bareLsn), Raw = raw };
