@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Dcs.Contracts;
@@ -18,6 +19,7 @@ using HaAgent.Hosting.Settings;
 using HaAgent.Hosting.Startup;
 using HaAgent.Hosting.Systemd;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
@@ -92,6 +94,8 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     /// <summary>Reports the state of the agent to systemd.</summary>
     public ServiceStatus Status { get; }
 
+    private ImmutableArray<NewerRecord> FilesOfLaterVersion { get; init; }
+
     /// <summary>Locks the data directory against other agents, and creates the components.</summary>
     /// <exception cref="ConfigurationException">The agent cannot start. Nothing was changed.</exception>
     public static async Task<AgentComposition> OpenAsync(AgentOptions options, AgentLog log)
@@ -124,7 +128,11 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             Clock,
             log.CreateLogger("HaAgent.Postgres")
         );
-        return new AgentComposition(options, log, settings, instanceLock, postgres, nodeRecord);
+        var promise = new PromiseFile(options.Postgres, options.ClusterPrefix, Clock);
+        return new AgentComposition(options, log, settings, instanceLock, postgres, nodeRecord)
+        {
+            FilesOfLaterVersion = await NewerFiles.FindAsync(options.Postgres, nodeRecord, promise, Clock),
+        };
     }
 
     private AgentComposition(
@@ -438,6 +446,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             FloatingIp = services.GetService<IFloatingIp>(),
             PromiseFile = new PromiseFile(_options.Postgres, _options.ClusterPrefix, Clock),
             NodeRecordFile = _nodeRecord,
+            NewerFiles = FilesOfLaterVersion,
             Scripts = _scripts,
             Poolers = services.GetService<IConnectionPoolers>(),
             Settings = _settings,

@@ -52,6 +52,10 @@ public sealed record LocalConfiguration
     /// </summary>
     public string Namespace => "/" + MemberSchema.Namespace.ReadOrDefault(Root).Trim('/');
 
+    /// <summary>Returns the namespace and scope, as in <c>/service/demo/</c>, by which state files name a cluster.</summary>
+    public static string GetClusterPrefix(JsonObject root, string scope) =>
+        $"/{MemberSchema.Namespace.ReadOrDefault(root).Trim('/')}".TrimEnd('/') + $"/{scope.Trim('/')}/";
+
     /// <summary>
     /// Returns the sections that <see cref="HaSettingsReader"/> merges with the dynamic configuration.
     /// </summary>

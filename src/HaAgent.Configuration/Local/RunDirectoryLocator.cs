@@ -9,7 +9,8 @@ namespace HaAgent.Configuration.Local;
 /// </summary>
 public static class RunDirectoryLocator
 {
-    private const string SystemDirectory = "/run/haagent";
+    /// <summary>The run directory of the packaged services.</summary>
+    public const string SystemDirectory = "/run/haagent";
 
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 

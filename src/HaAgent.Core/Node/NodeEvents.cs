@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 
@@ -15,6 +17,9 @@ public sealed record ServerAdopted(NodeView View, Instant? Deadline) : NodeEvent
 /// and DCS positions.
 /// </summary>
 public sealed record RecordLoaded(NodeRecord Record) : NodeEvent;
+
+/// <summary>The agent has found files of a later version at its start.</summary>
+public sealed record NewerFilesFound(ImmutableArray<NewerRecord> Files) : NodeEvent;
 
 /// <summary>The readings of an iteration have been taken, and the rules are about to be evaluated.</summary>
 /// <param name="View">The readings. The view's <see cref="NodeView.State"/> is ignored.</param>

@@ -10,6 +10,7 @@ using HaAgent.Core.State.Server;
 using HaAgent.Core.State.Sync;
 using HaAgent.Core.State.WriteFaults;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 
@@ -81,6 +82,9 @@ public sealed partial record NodeState
 
     /// <summary>The candidates of a switchover request whose replay was behind while another one was ready.</summary>
     public (DcsVersion Request, ImmutableArray<NodeName> Names)? PassedOver { get; internal init; }
+
+    /// <summary>The files of a later version that this agent has found at its start.</summary>
+    public ImmutableArray<NewerRecord> NewerFiles { get; internal init; } = [];
 
     /// <summary>The version of the initialize key in this agent's first reading of the DCS; null before that.</summary>
     public DcsVersion? InitializeVersionAtStart { get; internal init; }

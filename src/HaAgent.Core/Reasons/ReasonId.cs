@@ -265,4 +265,7 @@ public enum ReasonId
     PeerIsHealthier,
     RestartingHungServer,
     CompletingShutdown,
+
+    // Stored formats
+    RecordTooNew,
 }

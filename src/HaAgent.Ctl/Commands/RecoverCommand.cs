@@ -8,6 +8,7 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
+using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Commands;
@@ -62,13 +63,17 @@ internal sealed class RecoverCommand : CtlCommand
         }
 
         var lost = new LostHosts(context, api, args.GetAll(Lost));
-        var record = SurvivorRecord.Read(context.Settings);
+        var record = SurvivorRecord.Read(context);
         var self = new Member { Name = new(name), ApiUrl = api.OriginalString };
 
         // Start these requests together, because each of them may have to wait for its timeout.
         var report = MemberSurvey.FetchAsync(context, self);
         var reading = TryReadAsync(context);
-        await Task.WhenAll(lost.RequireOffAsync(record.Members.Where(other => other.Name != self.Name)), reading);
+        var others =
+            from member in record.KnownMembers
+            where member.Name != self.Name
+            select new Member { Name = member.Name, ApiUrl = member.ApiUrl };
+        await Task.WhenAll(lost.RequireOffAsync(others), reading);
         if (args.GetText(OldEtcd) is not { } givenId)
         {
             RequireLostQuorum(await reading, record);
@@ -78,9 +83,15 @@ internal sealed class RecoverCommand : CtlCommand
         }
 
         lost.RequireUnconfigured();
-        var oldId = CheckOldId(await context.Dcs.ReadAsync(), givenId, record);
+        var cluster = await context.Dcs.ReadAsync();
+        if ((cluster.FindNewer(DcsRecord.Recovery) ?? cluster.FindNewer(DcsRecord.LastingState)) is { } newer)
+        {
+            throw new CtlException($"{newer.Message}.");
+        }
+
+        var oldId = CheckOldId(cluster, givenId, record);
         PrintPossibleLoss(context, await report, record);
-        if (record.DcsClusterId == 0)
+        if (record.Dcs.ClusterId == 0)
         {
             context.Terminal.WriteLine(
                 "Warning: without a node record, --old-etcd cannot be checked. If it is wrong, returning hosts are not fenced."
@@ -93,7 +104,7 @@ internal sealed class RecoverCommand : CtlCommand
         );
         var recovery = RecoveryRecord.Write(new(oldId, [.. lost.EtcdAddresses]));
         await context.Dcs.WriteOrFailAsync(DcsRecord.Recovery, recovery, expected: null, "the recovery");
-        await EndDrainAsync(context, record.State, self.Name);
+        await EndDrainAsync(context, record.LastingState, self.Name);
         await new SurvivorPromotion(context).MakeWritableAsync(await report);
     }
 
@@ -111,16 +122,16 @@ internal sealed class RecoverCommand : CtlCommand
     }
 
     /// <summary>Fails if the operator is about to replace an etcd that works, or that was already replaced.</summary>
-    private static void RequireLostQuorum(ClusterState? cluster, SurvivorRecord record)
+    private static void RequireLostQuorum(ClusterState? cluster, NodeRecord record)
     {
         var hasQuorum =
-            cluster is not null && (cluster.Leader is not null || cluster.Mark.ClusterId == record.DcsClusterId);
+            cluster is not null && (cluster.Leader is not null || cluster.Mark.ClusterId == record.Dcs.ClusterId);
         if (hasQuorum)
         {
             throw new CtlException("etcd has a quorum, so no recovery is needed. If there is no leader, use failover.");
         }
 
-        var wasReplaced = record.AbandonedDcs != 0 && record.AbandonedDcs == record.DcsClusterId;
+        var wasReplaced = record.AbandonedDcs != 0 && record.AbandonedDcs == record.Dcs.ClusterId;
         if (cluster is null && wasReplaced)
         {
             throw new CtlException("A recovery has already replaced this member's etcd. Use the new etcd.");
@@ -131,7 +142,7 @@ internal sealed class RecoverCommand : CtlCommand
     /// Returns the value of <c>--old-etcd</c>. The agents recognize the abandoned etcd by this ID, so a mistyped one
     /// would leave returning hosts unfenced.
     /// </summary>
-    private static ulong CheckOldId(ClusterState cluster, string givenId, SurvivorRecord record)
+    private static ulong CheckOldId(ClusterState cluster, string givenId, NodeRecord record)
     {
         var oldId = QuorumRecovery.ParseId(givenId);
         if (oldId == cluster.Mark.ClusterId)
@@ -143,7 +154,7 @@ internal sealed class RecoverCommand : CtlCommand
 
         // The agent records the new ID once it leads. If the command is repeated after that, the old ID is the
         // previous one in the record.
-        var expectedId = record.DcsClusterId == cluster.Mark.ClusterId ? record.PreviousDcs : record.DcsClusterId;
+        var expectedId = record.Dcs.ClusterId == cluster.Mark.ClusterId ? record.PreviousDcs : record.Dcs.ClusterId;
         if (expectedId != 0 && expectedId != oldId)
         {
             throw new CtlException($"--old-etcd is '{givenId}', but the cluster ID of the old etcd is {expectedId:x}.");
@@ -152,11 +163,13 @@ internal sealed class RecoverCommand : CtlCommand
         return oldId != 0 ? oldId : throw new CtlException($"--old-etcd is '{givenId}', which is not a cluster ID.");
     }
 
-    private static void PrintPossibleLoss(CtlContext context, MemberReport survivor, SurvivorRecord record)
+    private static void PrintPossibleLoss(CtlContext context, MemberReport survivor, NodeRecord record)
     {
         var terminal = context.Terminal;
         var name = survivor.Name;
-        var end = survivor.Answer is { } answer ? new WalPosition(answer.Timeline, answer.Position) : record.Position;
+        var end = survivor.Answer is { } answer
+            ? new WalPosition(answer.Timeline, answer.Position)
+            : record.HighestPosition;
         terminal.WriteLine(
             end.Lsn.IsKnown
                 ? $"{name} has the WAL at least up to {end.Lsn} on timeline {end.Timeline}."
@@ -168,17 +181,17 @@ internal sealed class RecoverCommand : CtlCommand
         }
 
         terminal.WriteLine(
-            record.WasSynchronous(name)
+            SurvivorRecord.WasSynchronous(record, name)
                 ? $"May be lost: commits that the others made after losing contact with {name}. It has the earlier synchronous commits."
                 : $"May be lost: all commits that {name} has not received, even acknowledged ones."
         );
         terminal.WriteLine("The recovery ends a pause and a drain, and turns synchronous_mode_strict off.");
     }
 
-    private static void PrintNextSteps(CtlContext context, LostHosts lost, SurvivorRecord record)
+    private static void PrintNextSteps(CtlContext context, LostHosts lost, NodeRecord record)
     {
         var options = string.Concat(lost.EtcdAddresses.Select(address => $"--lost {address} "));
-        var id = record.DcsClusterId == 0 ? "ID (the cluster-id in the old etcd's log)" : $"{record.DcsClusterId:x}";
+        var id = record.Dcs.ClusterId == 0 ? "ID (the cluster-id in the old etcd's log)" : $"{record.Dcs.ClusterId:x}";
         context.Terminal.WriteLine(
             $"""
             Nothing was changed. To continue:

@@ -1,44 +1,24 @@
-using System.Text.Json;
+using HaAgent.Configuration.Local;
 using HaAgent.Ctl.Errors;
-using HaAgent.Ctl.Settings;
-using HaAgent.Model.Cluster;
+using HaAgent.Ctl.Execution;
 using HaAgent.Model.Formats;
-using HaAgent.Model.Operations;
+using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
+using HaAgent.Platform.FileSystem;
 
 namespace HaAgent.Ctl.Recovery;
 
-/// <summary>The parts of the local node record that a recovery needs.</summary>
+/// <summary>Reads the local node record for a recovery.</summary>
 /// <remarks>The file is read because a rebooted agent has no REST API until the DCS is back.</remarks>
-internal sealed class SurvivorRecord(JsonElement record)
+internal static class SurvivorRecord
 {
-    /// <summary>The cluster ID of the etcd under which this member last had a leader; 0 if it is unknown.</summary>
-    public ulong DcsClusterId => ulong.TryParse($"{record.GetField("dcs_cluster_id")}", out var id) ? id : 0;
-
-    /// <summary>The cluster ID of the etcd that the last recovery has replaced; 0 if there was none.</summary>
-    public ulong AbandonedDcs => QuorumRecovery.ParseId(record.GetText("abandoned_dcs"));
-
-    /// <summary>The cluster ID before <see cref="DcsClusterId"/>; 0 if there was none.</summary>
-    public ulong PreviousDcs => QuorumRecovery.ParseId(record.GetText("previous_dcs"));
-
-    /// <summary>A lower bound for the end of the local WAL.</summary>
-    public WalPosition Position => new(record.GetTimeline("timeline"), record.GetLsn("lsn"));
-
-    /// <summary>The members that the agent has seen, including this one.</summary>
-    public IEnumerable<Member> Members =>
-        from member in record.GetItems("members")
-        select new Member { Name = member.GetNodeName("name"), ApiUrl = member.GetText("api_url") };
-
-    /// <summary>The last value of <c>haagent/state</c>.</summary>
-    public LastingState State =>
-        JsonInput.Deserialize($"{record.GetField("state")}", OperationJson.Default.LastingState) ?? LastingState.None;
-
-    /// <summary>Reads the record. All values are unknown if it is not next to the data directory.</summary>
-    /// <exception cref="CtlException">This host has no data, or the user may not read it.</exception>
-    public static SurvivorRecord Read(CtlSettings settings)
+    /// <summary>Reads the record. If this cluster has no usable one, warns and returns an empty record.</summary>
+    /// <exception cref="CtlException">This host has no data, the user may not read it, or the record is too new.</exception>
+    public static NodeRecord Read(CtlContext context)
     {
-        var directory = ValueParsers.GetText(SettingValues.At(settings.Configuration, "postgresql")["data_dir"]) ?? "";
+        var configuration = context.Settings.Configuration;
+        var directory = ValueParsers.GetText(SettingValues.At(configuration, "postgresql")["data_dir"]) ?? "";
         if (!File.Exists(Path.Join(directory, "global", "pg_control")))
         {
             throw new CtlException(
@@ -46,22 +26,56 @@ internal sealed class SurvivorRecord(JsonElement record)
             );
         }
 
-        var path = $"{directory.TrimEnd('/')}.haagent-record";
+        var runDirectory = MemberSchema.RunDirectory.Read(configuration) ?? RunDirectoryLocator.SystemDirectory;
+        var (path, json) = Find(Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory)), runDirectory);
+        return NodeRecordFormat.Read(
+            json,
+            LocalConfiguration.GetClusterPrefix(configuration, context.ClusterName),
+            path
+        ) switch
+        {
+            NodeRecordReading.Found found => found.Record,
+            NodeRecordReading.Absent => Warn("does not exist"),
+            NodeRecordReading.OfOtherCluster other => Warn($"belongs to the cluster {other.Cluster}"),
+            NodeRecordReading.Damaged damaged => Warn($"is damaged ({damaged.Problem.TrimEnd('.')})"),
+            NodeRecordReading.TooNew tooNew => throw new CtlException($"{tooNew.Newer.Message}."),
+        };
+
+        NodeRecord Warn(string problem)
+        {
+            context.Terminal.WriteLine(
+                $"Warning: the node record {path} {problem}, so only the hosts in --lost are checked. Make sure that you have named all other members."
+            );
+            return new();
+        }
+    }
+
+    /// <summary>Returns whether the last known <c>/sync</c> made each commit wait for the member.</summary>
+    public static bool WasSynchronous(NodeRecord record, NodeName name)
+    {
+        // With a quorum above 0, other standbys could acknowledge a commit in place of this one.
+        var isAwaited = record.Sync.Quorum == 0 && record.Sync.Voters.Contains(name.Value);
+        return (isAwaited || record.Sync.Leader == name) && !record.IsUnverified;
+    }
+
+    /// <remarks>This user may have other permissions than the agent, so each possible place is searched.</remarks>
+    private static (string Path, string? Json) Find(string dataDirectory, string runDirectory)
+    {
+        const string Name = NodeRecordFormat.FileName;
+        string[] paths =
+        [
+            SidecarPaths.NextTo(dataDirectory, Name),
+            SidecarPaths.InRunDirectory(runDirectory, dataDirectory, Name),
+        ];
         try
         {
-            return new(JsonInput.Parse(File.Exists(path) ? File.ReadAllText(path) : null));
+            return paths.Where(File.Exists).MaxBy(File.GetLastWriteTimeUtc) is { } path
+                ? (path, File.ReadAllText(path))
+                : (paths[0], DirectoryAttribute.Read(dataDirectory, Name));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new CtlException($"Cannot read the node record: {e.Message}");
         }
-    }
-
-    /// <summary>Returns whether the last known <c>/sync</c> made each commit wait for the member.</summary>
-    public bool WasSynchronous(NodeName name)
-    {
-        // With a quorum above 0, other standbys could acknowledge a commit in place of this one.
-        var isAwaited = record.GetInteger("sync_quorum") == 0 && record.GetTexts("sync_standbys").Contains(name.Value);
-        return (isAwaited || record.GetNodeName("sync_leader") == name) && !record.IsTrue("unverified");
     }
 }

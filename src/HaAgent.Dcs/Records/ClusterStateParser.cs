@@ -30,6 +30,10 @@ internal static class ClusterStateParser
         var byName = keys.ToDictionary(key => key.Name, ToRecordValue, StringComparer.Ordinal);
         RecordValue? Find(string name) => byName.GetValueOrDefault(name);
         var problems = new RecordProblems(DcsKeys.FindRecord);
+        if (Find(DcsKeys.Renewal) is { } renewal)
+        {
+            problems.AddIfTooNew(renewal); // The lock reads this key itself.
+        }
 
         // Do not reuse values from before the DCS was restored or replaced.
         var last = previous?.Epoch == epoch && previous.Mark.ClusterId == clusterId ? previous : ClusterState.Empty;
@@ -110,6 +114,12 @@ internal static class ClusterStateParser
             if (find(name) is not { } key)
             {
                 return absent;
+            }
+
+            // Only the lasting state decides which server may accept writes.
+            if (name == DcsKeys.LastingState && problems.AddIfTooNew(key))
+            {
+                return null;
             }
 
             if (JsonInput.Deserialize(key.Value, type) is { } record && record.IsSupported())

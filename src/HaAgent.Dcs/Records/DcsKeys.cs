@@ -36,6 +36,7 @@ public sealed class DcsKeys
     internal const string Challenge = "haagent/challenge";
     internal const string Deposed = "haagent/deposed";
     internal const string Recovery = "haagent/recovery";
+    internal const string Renewal = "haagent/renewal";
 
     /// <summary>Creates the key names for the cluster <paramref name="scope"/>.</summary>
     /// <param name="namespace">

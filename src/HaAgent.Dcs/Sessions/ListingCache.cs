@@ -101,8 +101,10 @@ internal sealed class ListingCache(NodeName self, CacheFreshness freshness, Func
             sequence = _sequence;
         }
 
-        // The renewal key is left out, so that a renewal does not wake the HA loop of every member.
-        IEnumerable<StoredKey> keys = listing.Entries.Remove(RenewalRecord.KeyName).Values.Select(entry => entry.Key);
-        Keys.Rebuild(keys, sequence, listing.Epoch);
+        // The renewal key is left out, so that a renewal does not wake the HA loop of every member. The loop
+        // needs it only if its version is unknown.
+        var isTooNew = RenewalRecord.IsTooNew(listing.Find(RenewalRecord.KeyName));
+        var entries = isTooNew ? listing.Entries : listing.Entries.Remove(RenewalRecord.KeyName);
+        Keys.Rebuild(entries.Values.Select(entry => entry.Key), sequence, listing.Epoch);
     }
 }

@@ -17,7 +17,7 @@ namespace HaAgent.Dcs.Sessions;
 /// <remarks>See docs/develop/adr/0049-consul-backend.md.</remarks>
 internal sealed record RenewalRecord(NodeName Member, LeaseId Session, TimeSpan Guarantee, Instant SeenAt)
 {
-    public const string KeyName = "haagent/renewal";
+    public const string KeyName = DcsKeys.Renewal;
 
     /// <summary>The longest TTL that Consul grants.</summary>
     private static readonly TimeSpan MaxGuarantee = TimeSpan.FromHours(24);
@@ -25,10 +25,21 @@ internal sealed record RenewalRecord(NodeName Member, LeaseId Session, TimeSpan 
     /// <summary>The latest time at which the leader's write authority ends, on the clock of this process.</summary>
     public Instant EndsAt => SeenAt + Guarantee;
 
+    /// <summary>
+    /// Whether the record has an unknown version, so that its member and its guarantee are unknown. The leader then
+    /// leaves it unchanged, and <see cref="SeenAt"/> also advances with each change of the leader key.
+    /// </summary>
+    public bool IsOfNewerVersion { get; private init; }
+
+    /// <summary>Returns whether the key has an unknown version, and must therefore not be written.</summary>
+    public static bool IsTooNew(StoredKey? key) =>
+        FormatVersion.Check(JsonInput.Parse(key?.Value), KeyName) is not null;
+
     /// <param name="firstRevision">The start of the tenure, for a DCS that must recreate the leader key.</param>
     public static string Format(NodeName member, LeaseId session, TimeSpan guarantee, long? firstRevision = null) =>
         new JsonObject
         {
+            [FormatVersion.Field] = FormatVersion.Current,
             ["member"] = member.Value,
             ["session"] = session.ToString(),
             ["seconds"] = guarantee.TotalSeconds,
@@ -41,7 +52,7 @@ internal sealed record RenewalRecord(NodeName Member, LeaseId Session, TimeSpan 
     public static long? FindFirstRevision(StoredKey? key, LeaseId session)
     {
         var record = JsonInput.Parse(key?.Value);
-        return ReadSession(record) == session ? record.GetInteger("since") : null;
+        return ReadSession(record) == session && !IsTooNew(key) ? record.GetInteger("since") : null;
     }
 
     /// <summary>
@@ -50,9 +61,16 @@ internal sealed record RenewalRecord(NodeName Member, LeaseId Session, TimeSpan 
     /// <returns>Null if no renewal is known, or if the first one that is seen precedes a Patroni leader.</returns>
     public static RenewalRecord? Observe(RenewalRecord? last, KeyListing previous, KeyListing next, Instant now)
     {
-        if (next.Find(KeyName) == previous.Find(KeyName))
+        var isUnchanged = next.Find(KeyName) == previous.Find(KeyName);
+        var isLastCurrent = isUnchanged && (last is not { IsOfNewerVersion: true } || next.Leader == previous.Leader);
+        if (isLastCurrent)
         {
             return last;
+        }
+
+        if (IsTooNew(next.Find(KeyName)))
+        {
+            return new(NodeName.None, LeaseId.None, TimeSpan.Zero, now) { IsOfNewerVersion = true };
         }
 
         var seen = Parse(next.Find(KeyName), now);

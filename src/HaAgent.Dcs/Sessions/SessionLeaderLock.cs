@@ -46,6 +46,9 @@ internal abstract class SessionLeaderLock(
 
     protected NodeName Self => self;
 
+    /// <summary>The configured <c>ttl</c>, which no renewal's guarantee exceeds.</summary>
+    protected abstract TimeSpan Ttl { get; }
+
     protected bool IsNameUnverified => ownership.IsNameUnverified;
 
     /// <param name="syncVersion">Unused, because a leader's write to <c>/sync</c> checks the lock atomically.</param>
@@ -103,6 +106,9 @@ internal abstract class SessionLeaderLock(
         ownership.RecordHeld(epoch);
     }
 
+    protected static bool MayWriteRenewal(KeyListing listing) =>
+        !RenewalRecord.IsTooNew(listing.Find(RenewalRecord.KeyName));
+
     protected bool IsOwnKey(KeyListing listing) =>
         listing.Leader is { } key
         && key.Value == self.Value
@@ -147,6 +153,16 @@ internal abstract class SessionLeaderLock(
     /// <summary>Refuses the lock while another member may still rely on its last renewal.</summary>
     protected LeaseResult? FindRemainingAuthority(KeyListing listing)
     {
+        if (cache.LastRenewal is { IsOfNewerVersion: true } unknown)
+        {
+            // The leader is unknown, so a free lock counts as held for a whole ttl. A held lock is still renewed.
+            return listing.Leader is null && Instant.Now(clock) < unknown.SeenAt + Ttl
+                ? LeaseResult.NotHeld(
+                    $"{RenewalRecord.KeyName} has an unknown version, so the previous leader may accept writes for one ttl"
+                )
+                : null;
+        }
+
         if (
             cache.LastRenewal is not { } renewal
             || Instant.Now(clock) >= renewal.EndsAt

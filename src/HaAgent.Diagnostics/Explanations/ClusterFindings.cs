@@ -170,7 +170,9 @@ public static class ClusterFindings
     private static IEnumerable<Finding> CheckDcsRecords(ClusterSurvey survey)
     {
         var commands = survey.GetCommands(NodeName.None);
-        foreach (var record in survey.Cluster.Unreadable)
+
+        // A member reports the keys that are too new for its own version.
+        foreach (var record in survey.Cluster.Unreadable.Where(record => record.Newer is null))
         {
             yield return FindingCatalog.DcsRecordUnreadable.Warning(
                 $"the DCS record {record.Key} is unreadable",

@@ -194,6 +194,7 @@ internal static class ConditionText
                 $"damaged at {facts.LocalLsn}",
                 $"intact up to {facts.OtherLsn}, which this member had received"
             ),
+            ReasonId.RecordTooNew => ("stored format", $"{facts.Text}", "a version that this member reads"),
             ReasonId.StandbyConfigLost => (
                 "standby_cluster",
                 "lost in a rollback of the DCS",

@@ -54,6 +54,13 @@ internal static class Waits
         commands => commands.EditConfig()
     );
 
+    public static readonly WaitEnd.Operator NewerFormat = new(
+        "A record has a format that this version does not know",
+        "The record may forbid a promotion or a deletion",
+        "Install the version of HaAgent that wrote it. If no member will run that version again, delete the record instead, and restart the agent if it is a file. Until then, only a manual failover changes the leader.",
+        commands => commands.List()
+    );
+
     public static readonly WaitEnd.Operator ExcludedBySettings = new(
         "The settings forbid the remaining members to lead",
         "The agent must not override nofailover, a required watchdog, or a safety setting that it cannot apply",
@@ -98,6 +105,7 @@ internal static class Waits
         UnfencedPrimary,
         UnlistedInFailsafe,
         FormerStandbyCluster,
+        NewerFormat,
         ExcludedBySettings,
         UnusableData,
         ReplacedDcs,
@@ -205,6 +213,7 @@ internal static class Waits
             WriteFaultWithoutCandidate or WriteFaultFailoverDisabled => FaultyPrimary,
             StillReceivingWal or PrimaryMayBeRunning => UnfencedPrimary,
             StandbyConfigLost => FormerStandbyCluster,
+            RecordTooNew => NewerFormat,
             DcsAbandoned => ReplacedDcs,
             NotListedInFailsafe => UnlistedInFailsafe,
             NoFailoverTag or WatchdogUnusable or UnsupportedSettings => ExcludedBySettings,

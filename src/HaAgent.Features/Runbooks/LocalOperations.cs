@@ -56,6 +56,12 @@ public sealed class LocalOperations
         var inUse = records.Last is { IsUnfinished: true } last ? last.Generation : 0;
         foreach (var generation in WorkDirectories.FindGenerations(_context.DataDirectory).Except([inUse]))
         {
+            // The member reports such a directory, which only the operator may delete.
+            if (WorkDirectories.FindNewerVersion(_context.DataDirectory, generation) is not null)
+            {
+                continue;
+            }
+
             var isRunning = await ReplacementServer.IsRunningAsync(_context);
             isClean &= await new DataExchange(_context, generation).CleanUpAsync(records.State, isRunning);
         }

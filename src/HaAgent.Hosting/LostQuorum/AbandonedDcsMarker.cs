@@ -127,7 +127,7 @@ internal sealed partial class AbandonedDcsMarker(
         }
 
         // Only the etcd that the recovery has replaced may be marked, whatever else responds at this address.
-        if (cluster.Mark.ClusterId != recovery.AbandonedDcs)
+        if (cluster.Mark.ClusterId != recovery.AbandonedDcs || cluster.FindNewer(DcsRecord.Recovery) is not null)
         {
             return;
         }

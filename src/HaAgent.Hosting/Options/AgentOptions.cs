@@ -14,7 +14,7 @@ namespace HaAgent.Hosting.Options;
 internal sealed record AgentOptions
 {
     /// <summary>The namespace and the scope, as in <c>/service/demo/</c>.</summary>
-    public string ClusterPrefix => $"{Local.Namespace.TrimEnd('/')}/{Local.Scope.Trim('/')}/";
+    public string ClusterPrefix => LocalConfiguration.GetClusterPrefix(Local.Root, Local.Scope);
 
     public required LocalConfiguration Local { get; init; }
     public required IDcsBackend Dcs { get; init; }

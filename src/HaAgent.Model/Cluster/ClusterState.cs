@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 
@@ -152,6 +153,13 @@ public sealed record ClusterState
         && Sync.Leader == LeaderName;
 
     public bool IsUnreadable(DcsRecord record) => !Unreadable.IsEmpty && Unreadable.Any(key => key.Record == record);
+
+    /// <summary>Returns the key if a later version has written it, so that it must not be changed; otherwise null.</summary>
+    public NewerRecord? FindNewer(DcsRecord record) => Unreadable.FirstOrDefault(key => key.Record == record)?.Newer;
+
+    /// <summary>Returns the keys that a later version has written.</summary>
+    public IEnumerable<NewerRecord> GetNewerRecords() =>
+        Unreadable.IsEmpty ? [] : Unreadable.Select(key => key.Newer).OfType<NewerRecord>();
 
     /// <summary>
     /// Returns the names in <c>/failsafe</c> that may belong to a primary without DCS access: those whose member key is

@@ -1,3 +1,5 @@
+using HaAgent.Model.Formats;
+
 namespace HaAgent.Model.Cluster;
 
 /// <summary>One of the cluster's DCS keys that has an invalid name or value.</summary>
@@ -11,4 +13,8 @@ namespace HaAgent.Model.Cluster;
 /// permission takes its most restrictive value, because the node may have missed a revocation. The role and the state
 /// of a member become unknown, because a remembered primary could block elections forever.
 /// </remarks>
-public sealed record UnreadableRecord(string Key, string Problem, int ValueHash, DcsRecord? Record = null);
+public sealed record UnreadableRecord(string Key, string Problem, int ValueHash, DcsRecord? Record = null)
+{
+    /// <summary>Set if the key is unreadable because a later version has written it. It must not be repaired.</summary>
+    public NewerRecord? Newer { get; init; }
+}

@@ -289,6 +289,12 @@ public static class FindingCatalog
     public static readonly FindingKind DcsRecordUnreadable = Add("dcs_record_unreadable", Failover, InTable);
 
     /// <summary>
+    /// A later version of HaAgent has written a DCS key or a file, which
+    /// <see href="docs/reference/versions.md#records-of-a-later-version">stops automatic failovers</see> to the member.
+    /// </summary>
+    public static readonly FindingKind RecordTooNew = Add("record_too_new", Failover);
+
+    /// <summary>
     /// A DCS server responds, but no read that needs a quorum succeeds. See
     /// <see href="docs/failures/dcs-outages.md">DCS outages</see>. If most servers of etcd are lost for good,
     /// <see href="docs/failures/lost-quorum.md">recover the surviving member</see>.

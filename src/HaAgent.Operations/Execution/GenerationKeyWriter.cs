@@ -57,7 +57,9 @@ internal sealed class GenerationKeyWriter(IDcs dcs, TimeProvider clock)
         var undoesPartialCommit = operation.IsRollingBack && !operation.IsCommitted;
         foreach (var (record, value, version) in GetChanges(cluster, operation, keys))
         {
-            var outcome = await dcs.WriteAsync(record, value, version, Deadline, cancellationToken);
+            var outcome = cluster.FindNewer(record) is null
+                ? await dcs.WriteAsync(record, value, version, Deadline, cancellationToken)
+                : WriteOutcome.Denied;
 
             // The key whose refusal has caused the rollback is refused again. If it is unchanged, that must not keep
             // the servers stopped.

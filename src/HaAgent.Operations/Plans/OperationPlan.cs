@@ -70,6 +70,8 @@ public abstract class OperationPlan(ClusterState cluster, ClusterOperation opera
         return cluster switch
         {
             { Members: [] } => "no agent is running; start the agents",
+            _ when operation.Slot == OperationSlot.Runbook && cluster.GetNewerRecords().FirstOrDefault() is { } newer =>
+                newer.Message,
             _ when cluster.IsUnreadable(GetKey(operation.Slot)) || cluster.IsUnreadable(DcsRecord.LastingState) =>
                 "a DCS key of the operations is unreadable; upgrade HaAgent, or run haagentctl operation abort (with --backup for haagent/backup)",
             _ when operation.Request.DrainSeconds is < 0 or > MaxDrainSeconds =>

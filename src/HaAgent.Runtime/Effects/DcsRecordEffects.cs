@@ -123,7 +123,7 @@ internal sealed class DcsRecordEffects(IDcs dcs, LoopServices loop)
 
         (DcsRecord Record, bool Exists)[] keys =
         [
-            (DcsRecord.Deposed, !cluster.Deposed.IsEmpty),
+            (DcsRecord.Deposed, !cluster.Deposed.IsEmpty && cluster.FindNewer(DcsRecord.Deposed) is null),
             (DcsRecord.Status, cluster.Status.Raw is not null),
             (DcsRecord.History, cluster.History is { IsEmpty: false }),
         ];

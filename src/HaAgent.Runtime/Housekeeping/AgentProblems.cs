@@ -29,6 +29,15 @@ internal static class AgentProblems
                 .ForRole(view.State.Dcs.Last?.LeaderName == view.Self);
         }
 
+        foreach (var record in NewerRecords.FindAll(view))
+        {
+            yield return RecordTooNew.Critical(
+                view.Describe(NewerRecords.ToReason(record)),
+                Waits.NewerFormat.Advice,
+                commands.List()
+            );
+        }
+
         foreach (var finding in FindArchiveProblems(view, commands))
         {
             yield return finding;

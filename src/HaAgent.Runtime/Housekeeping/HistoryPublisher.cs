@@ -54,7 +54,7 @@ internal sealed class HistoryPublisher(IDcs dcs, IServerWal postgres)
         CancellationToken cancellationToken
     )
     {
-        if (view.Cluster is not { Timelines: var stored })
+        if (view.Cluster is not { Timelines: var stored } cluster || cluster.FindNewer(DcsRecord.Timelines) is not null)
         {
             return WriteOutcome.Written;
         }

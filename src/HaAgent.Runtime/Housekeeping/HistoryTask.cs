@@ -34,14 +34,16 @@ internal static class HistoryTask
         }
 
         var stored = cluster.History ?? [];
+        var skipsTimelines = cluster.FindNewer(DcsRecord.Timelines) is not null;
         var isCurrent =
             timeline.Value == 1
                 ? stored.IsEmpty
                 : !stored.IsEmpty
                     && stored[^1].NewLeader is not null
                     && cluster.HistoryTimeline == timeline
-                    && cluster.Timelines.Highest >= timeline;
-        var needsRepair = cluster.IsUnreadable(DcsRecord.History) || cluster.IsUnreadable(DcsRecord.Timelines);
+                    && (skipsTimelines || cluster.Timelines.Highest >= timeline);
+        var needsRepair =
+            cluster.IsUnreadable(DcsRecord.History) || (!skipsTimelines && cluster.IsUnreadable(DcsRecord.Timelines));
         return isCurrent && !needsRepair ? null : new HousekeepingTask.WriteHistory(timeline, stored);
     }
 }

@@ -110,7 +110,7 @@ internal static class HousekeepingPlanner
             return new(DcsRecord.RecreatedSlots, RecreatedSlotsRecord.Write(slots.Slots), slots.Version);
         }
 
-        return cluster.IsUnreadable(DcsRecord.Deposed)
+        return cluster.IsUnreadable(DcsRecord.Deposed) && cluster.FindNewer(DcsRecord.Deposed) is null
             ? new(DcsRecord.Deposed, DeposedRecord.Write(cluster.Deposed), cluster.DeposedVersion)
             : null;
     }

@@ -115,6 +115,7 @@ public sealed class HaLoop : IDisposable
         await _dependencies.Postgres.ProbeAsync(Now + timeout, CancellationToken.None);
         _components.Handlers.Failsafe.LoadPromise();
         _components.Housekeepers.NodeRecord.Load();
+        _node.Apply(new NewerFilesFound(_dependencies.NewerFiles));
         var view = _cycle.BuildView();
         _node.Apply(new ServerAdopted(view, inheritedDeadline));
         if (_node.State.Leadership.Authority is WriteAuthority.Provisional provisional)

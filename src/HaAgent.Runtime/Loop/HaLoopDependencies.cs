@@ -1,5 +1,7 @@
+using System.Collections.Immutable;
 using HaAgent.Diagnostics.Events;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Runtime.Ports;
 using HaAgent.Runtime.Requests;
@@ -21,6 +23,9 @@ public sealed record HaLoopDependencies
     public IFloatingIp? FloatingIp { get; init; }
     public required IPromiseFile PromiseFile { get; init; }
     public required INodeRecordFile NodeRecordFile { get; init; }
+
+    /// <summary>The files next to the data directory that a later version has written.</summary>
+    public ImmutableArray<NewerRecord> NewerFiles { get; init; } = [];
 
     /// <summary>Null if the host process does not support connection poolers.</summary>
     public IConnectionPoolers? Poolers { get; init; }

@@ -49,7 +49,7 @@ public class DcsBackendTests
     public void OnlyBackendsAndTheNodeRecordUnwrapTokens() =>
         Findings.AssertNone(
             from file in Outside
-            where Path.GetFileName(file.Path) != "NodeRecordFile.cs"
+            where Path.GetFileName(file.Path) != "NodeRecordFormat.cs"
             from name in file.Find<IdentifierNameSyntax>()
             where name.Identifier.Text == "ToNumber"
             select file.Locate(name),

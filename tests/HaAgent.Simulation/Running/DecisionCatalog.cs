@@ -262,6 +262,10 @@ internal static class DecisionCatalog
         .. Kinds<JobSpec.Stop>(Held, GenerationMissed),
         .. Kinds<Decision.ReleaseLock>(Held, GenerationMissed),
         .. Kinds<Decision.Wait>(Held, GenerationMissed),
+        // All simulated members have one version. NewerRecordTests reaches these decisions.
+        .. Kinds<Decision.Wait>(RecordTooNew),
+        .. Kinds<Decision.ReleaseLock>(RecordTooNew),
+        .. Kinds<Decision.Fence>(RecordTooNew),
         // The simulator has only one DCS. LostQuorumTests reaches these decisions.
         .. Kinds<Decision.Fence>(DcsAbandoned),
         .. Kinds<JobSpec.Stop>(DcsAbandoned),

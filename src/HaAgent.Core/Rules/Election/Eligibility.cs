@@ -140,6 +140,11 @@ internal static class Eligibility
             yield break;
         }
 
+        if (NewerRecords.Check(view) is { } tooNew)
+        {
+            yield return tooNew;
+        }
+
         if (HasLostStandbyConfig(view))
         {
             yield return ReasonId.StandbyConfigLost;
@@ -237,7 +242,7 @@ internal static class Eligibility
         return CheckData(view)?.Id switch
         {
             null => false,
-            ReasonId.DataUnverified or ReasonId.WalDamaged => true,
+            ReasonId.DataUnverified or ReasonId.WalDamaged or ReasonId.RecordTooNew => true,
             ReasonId.NewerTimelineKnown when IsBehindMembersOnNewerTimeline(view) => false,
             _ => !view.HasOtherLeader(),
         };

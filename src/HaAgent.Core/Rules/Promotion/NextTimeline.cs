@@ -25,9 +25,12 @@ internal static class NextTimeline
     /// The DCS can deny the write, for example if the agent's DCS user has write access only to Patroni's keys. The
     /// reservation is then skipped after one <c>loop_wait</c>, so that the cluster gets a primary. The reservation is
     /// not skipped if the DCS is unavailable, because another member could then become leader before the ID is
-    /// recorded.
+    /// recorded. A manual failover also skips it if the key has an unknown version.
     /// </remarks>
-    public static bool MustBeReserved(NodeView view) => !IsReserved(view) && !view.State.Promotion.CanSkipReservation;
+    public static bool MustBeReserved(NodeView view) =>
+        !IsReserved(view)
+        && !view.State.Promotion.CanSkipReservation
+        && view.Cluster?.FindNewer(DcsRecord.Timelines) is null;
 
     public static Decision Reserve(NodeView view)
     {

@@ -10,6 +10,9 @@ internal static class RepairPolicy
     public static bool ShouldRewind(NodeView view) =>
         MayRewind(view) && (view.State.Divergence.State == RewindState.Needed || MustRewindWithoutComparison(view));
 
+    /// <summary>Returns whether only an operator may have the data rewound or removed, whatever the settings.</summary>
+    public static bool MustKeepData(NodeView view) => view.HasNewerHistory() || NewerRecords.Check(view) is not null;
+
     public static bool MayRewindOrRemove(NodeView view) => MayRewind(view) || MayRemoveDivergedData(view);
 
     /// <summary>Returns whether the agent is allowed to remove a diverged data directory.</summary>
@@ -18,12 +21,10 @@ internal static class RepairPolicy
     /// copy of the data would be removed.
     /// </remarks>
     public static bool MayRemoveDivergedData(NodeView view) =>
-        view.Settings.RemoveDataDirectoryOnDivergedTimelines
-        && view.Settings.Standby is null
-        && !view.HasNewerHistory();
+        view.Settings.RemoveDataDirectoryOnDivergedTimelines && view.Settings.Standby is null && !MustKeepData(view);
 
     public static bool MayRemoveAfterFailedRewind(NodeView view) =>
-        (view.Settings.RemoveDataDirectoryOnRewindFailure && !view.HasNewerHistory()) || MayRemoveDivergedData(view);
+        (view.Settings.RemoveDataDirectoryOnRewindFailure && !MustKeepData(view)) || MayRemoveDivergedData(view);
 
     /// <summary>
     /// Returns whether no crash recovery is pending: the control file shows a clean shutdown or a standby, or the
@@ -36,7 +37,7 @@ internal static class RepairPolicy
                 or ControlState.ShutDownInRecovery
                 or ControlState.InArchiveRecovery;
 
-    private static bool MayRewind(NodeView view) => view.Settings.UsePgRewind && !view.HasNewerHistory();
+    private static bool MayRewind(NodeView view) => view.Settings.UsePgRewind && !MustKeepData(view);
 
     /// <summary>Returns whether a crashed server on an older timeline must go straight to pg_rewind.</summary>
     /// <remarks>

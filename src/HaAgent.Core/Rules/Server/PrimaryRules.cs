@@ -7,6 +7,7 @@ using HaAgent.Core.Rules.Handover;
 using HaAgent.Core.Rules.WriteFaults;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Server;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 using static HaAgent.Core.Decisions.Decision;
 
@@ -30,6 +31,11 @@ internal static class PrimaryRules
             "P20",
             "Fence a primary without the lock if the cluster has reached a newer timeline.",
             FenceIfTimelineIsBehind
+        ),
+        Rule.Automatic(
+            "P25",
+            "Fence a primary without the lock if the record of early takeovers has an unknown version.",
+            FenceIfTakeoverIsUnknown
         ),
         new("P30", "Try to acquire the leader lock if it is free.", AcquireFreeLock),
         Rule.Automatic(
@@ -92,6 +98,20 @@ internal static class PrimaryRules
 
         var facts = new Facts { LocalTimeline = view.Timeline(), OtherTimeline = newest };
         return new Fence(view.At, new Reason(ReasonId.TimelineBehind, facts));
+    }
+
+    private static Decision? FenceIfTakeoverIsUnknown(NodeView view)
+    {
+        // Only this key shows that a standby has taken over and has lost the lock again. Members that have given a
+        // failsafe promise cannot have done so.
+        if (!view.IsLeaderless() || view.Authority is WriteAuthority.FailsafePromises)
+        {
+            return null;
+        }
+
+        return view.Cluster?.FindNewer(DcsRecord.Deposed) is { } newer
+            ? new Fence(view.At, NewerRecords.ToReason(newer))
+            : null;
     }
 
     private static Decision? AcquireFreeLock(NodeView view)

@@ -82,6 +82,11 @@ internal static class ReplicaRules
             return null;
         }
 
+        if (NewerRecords.Check(view) is { } tooNew)
+        {
+            return new Wait(tooNew);
+        }
+
         var hasRewindFailed = view.State.Divergence.State == RewindState.Failed && !view.HasTimelineCollision();
         var reasonWithoutRepair = hasRewindFailed ? ReasonId.RewindFailed : ReasonId.DivergedNeedsReinit;
         var reasonId = RepairRules.IsRepairAllowed(view) ? ReasonId.RewindNeeded : reasonWithoutRepair;

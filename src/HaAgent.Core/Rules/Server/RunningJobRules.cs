@@ -4,6 +4,7 @@ using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Failsafe;
 using HaAgent.Core.Rules.Promotion;
+using HaAgent.Core.Rules.Repair;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
@@ -159,7 +160,7 @@ internal static class RunningJobRules
             return false;
         }
 
-        if (view.HasNewerHistory() && job.Spec is not JobSpec.Discard { Reason: DiscardReason.Requested })
+        if (RepairPolicy.MustKeepData(view) && job.Spec is not JobSpec.Discard { Reason: DiscardReason.Requested })
         {
             return false;
         }

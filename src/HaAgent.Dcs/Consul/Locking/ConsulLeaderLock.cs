@@ -19,6 +19,8 @@ internal sealed class ConsulLeaderLock(
     MemberNameOwnership ownership
 ) : SessionLeaderLock(connection.Client.Options.Self, keys.Cache, ownership, connection.Clock)
 {
+    protected override TimeSpan Ttl => connection.Timing.Ttl;
+
     /// <summary>
     /// Deletes the leader key if it has this node's name and cannot belong to another agent with the same name.
     /// </summary>
@@ -119,11 +121,17 @@ internal sealed class ConsulLeaderLock(
     {
         // The record keeps other agents out for this long. If a member runs Patroni, the core relies on less.
         var expiry = current.Ttl * ConsulSession.ExpiryFactor;
-        var guarantee = expiry < connection.Timing.Ttl ? expiry : connection.Timing.Ttl;
-        var transaction = BeginOn(listing, rewritesKey ? LeaderRecords : [])
-            .Set(RenewalRecord.KeyName, RenewalRecord.Format(Self, current.Id, guarantee));
+        var guarantee = expiry < Ttl ? expiry : Ttl;
+        var transaction = BeginOn(listing, rewritesKey ? LeaderRecords : []);
+        var writesRenewal = MayWriteRenewal(listing);
+        if (writesRenewal)
+        {
+            transaction.Set(RenewalRecord.KeyName, RenewalRecord.Format(Self, current.Id, guarantee));
+        }
+
+        // The transaction must write something, because Consul answers a mere check without a quorum.
         var holder = listing.Leader?.Lease ?? LeaseId.None;
-        if (rewritesKey || holder != current.Id)
+        if (rewritesKey || holder != current.Id || !writesRenewal)
         {
             transaction.Lock(DcsKeys.Leader, Self.Value, current.Id, holder);
         }
@@ -161,7 +169,7 @@ internal sealed class ConsulLeaderLock(
         var transaction = BeginOn(listing, []).Set(DcsKeys.Leader, value: null);
 
         // If an operator has put this node's name into another member's key, that member's renewal must stay in force.
-        return FindRemainingAuthority(listing) is null
+        return FindRemainingAuthority(listing) is null && MayWriteRenewal(listing)
             ? transaction.Set(RenewalRecord.KeyName, RenewalRecord.Format(Self, LeaseId.None, TimeSpan.Zero))
             : transaction;
     }

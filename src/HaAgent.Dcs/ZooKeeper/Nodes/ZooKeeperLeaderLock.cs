@@ -24,6 +24,8 @@ internal sealed class ZooKeeperLeaderLock(
     /// <summary>The first attempt that required the current version of the renewal record.</summary>
     private RenewalAttempt? _firstAttempt;
 
+    protected override TimeSpan Ttl => connection.Timing.Ttl;
+
     public override async Task<WriteOutcome> ReleaseAsync(DcsCall call)
     {
         HeldKey = null;
@@ -78,14 +80,15 @@ internal sealed class ZooKeeperLeaderLock(
     private MultiRequest CreateRelease(KeyListing listing)
     {
         var transaction = nodes.Begin(listing);
-        if (FindRemainingAuthority(listing) is null)
+        if (FindRemainingAuthority(listing) is null && MayWriteRenewal(listing))
         {
             // A renewal without a duration lets the candidates acquire the lock at once.
             transaction.Set(RenewalRecord.KeyName, RenewalRecord.Format(Self, LeaseId.None, TimeSpan.Zero));
         }
         else
         {
-            // An operator has put this node's name into another member's key. That member's renewal stays in force.
+            // The renewal stays in force if it has an unknown version, or if an operator has put this node's name into
+            // another member's key.
             transaction.Expect(RenewalRecord.KeyName);
         }
 
@@ -127,7 +130,7 @@ internal sealed class ZooKeeperLeaderLock(
         }
 
         // The server may have granted another session timeout than the ttl that was requested.
-        var guarantee = TimeSpan.FromTicks(Math.Min(channel.Session.Timeout.Ticks, connection.Timing.Ttl.Ticks));
+        var guarantee = TimeSpan.FromTicks(Math.Min(channel.Session.Timeout.Ticks, Ttl.Ticks));
         var renewal = RenewalRecord.Format(Self, id, guarantee, listing.Leader?.CreateRevision);
         var result = new LeaseResult(LeaseOutcome.Held, sentAt, guarantee, $"session {id}") { LeaseId = id };
         var mustAttachKey = rewritesKey || listing.Leader?.Lease != id;
@@ -158,7 +161,9 @@ internal sealed class ZooKeeperLeaderLock(
 
     private MultiRequest CreateRenewal(KeyListing listing, string renewal, bool attachesKey)
     {
-        var transaction = nodes.Begin(listing).Set(RenewalRecord.KeyName, renewal);
+        var transaction = MayWriteRenewal(listing)
+            ? nodes.Begin(listing).Set(RenewalRecord.KeyName, renewal)
+            : nodes.Begin(listing).Expect(RenewalRecord.KeyName);
         if (!attachesKey)
         {
             return transaction.Expect(DcsKeys.Leader).Request;

@@ -264,6 +264,11 @@ internal sealed class DataExchange(ServerStorage context, long generation)
     /// <summary>No other method reads the marker files.</summary>
     private ExchangeState ReadState()
     {
+        if (WorkDirectories.FindNewerVersion(Live, generation) is { } newer)
+        {
+            throw new StepFailedException(newer.Message);
+        }
+
         var hash = File.Exists(ReadyMarker) ? File.ReadAllText(ReadyMarker) : null;
         var phase = ExchangePhase.OldInPlace;
         if (File.Exists(MovedMarker))

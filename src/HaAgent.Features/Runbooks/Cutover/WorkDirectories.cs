@@ -34,6 +34,13 @@ internal static class WorkDirectories
         where number is not null
         select number.Value;
 
+    /// <summary>Returns the file <c>version</c> of a work directory if it names a later version; otherwise null.</summary>
+    public static NewerRecord? FindNewerVersion(string dataDirectory, long generation)
+    {
+        var file = Path.Join(GetPath(dataDirectory, generation), "version");
+        return File.Exists(file) ? FormatVersion.Check(File.ReadAllText(file), file) : null;
+    }
+
     /// <summary>Returns the location for whose work directory the link was made; null for any other link.</summary>
     public static string? FindLocation(string link) =>
         FindLocationOfWork(Path.GetDirectoryName(new FileInfo(link).LinkTarget));

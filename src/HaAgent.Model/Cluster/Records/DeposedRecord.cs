@@ -37,13 +37,19 @@ public static class DeposedRecord
             return [];
         }
 
-        return problems.ReadObject(key, Validate) is { } record
+        return problems.ReadVersioned(key, Validate) is { } record
             ? [.. record.GetItems("primaries").Select(ReadEntry).Where(entry => entry.Timeline.IsKnown)]
             : lastGood;
     }
 
     public static string Write(IEnumerable<DeposedPrimary> primaries) =>
-        JsonText.Compact(new JsonObject { ["primaries"] = new JsonArray([.. primaries.Select(WriteEntry)]) });
+        JsonText.Compact(
+            new JsonObject
+            {
+                [FormatVersion.Field] = FormatVersion.Current,
+                ["primaries"] = new JsonArray([.. primaries.Select(WriteEntry)]),
+            }
+        );
 
     /// <summary>Returns the value of the key after a takeover from the leader of the snapshot.</summary>
     /// <remarks>The other members keep their entries, because they may still be cut off.</remarks>

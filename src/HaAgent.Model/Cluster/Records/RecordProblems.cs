@@ -24,7 +24,23 @@ public sealed class RecordProblems(Func<string, DcsRecord?> findRecord)
     public JsonElement? ReadArray(RecordValue key, Func<JsonElement, string?> check) =>
         Read(key, JsonValueKind.Array, check);
 
-    public void Add(RecordValue key, string problem) =>
+    /// <summary>Like <see cref="ReadObject"/>, for a key that has a <see cref="FormatVersion"/>.</summary>
+    public JsonElement? ReadVersioned(RecordValue key, Func<JsonElement, string?> check) =>
+        AddIfTooNew(key) ? null : ReadObject(key, check);
+
+    /// <summary>Records the problem and returns true if the key has an unknown <see cref="FormatVersion"/>.</summary>
+    public bool AddIfTooNew(RecordValue key)
+    {
+        var newer = FormatVersion.Check(JsonInput.Parse(key.Value), key.Name);
+        if (newer is not null)
+        {
+            Add(key, newer.Message, newer);
+        }
+
+        return newer is not null;
+    }
+
+    public void Add(RecordValue key, string problem, NewerRecord? newer = null) =>
         _found.Add(
             new UnreadableRecord(
                 PrintableText.Excerpt(key.Name),
@@ -32,6 +48,9 @@ public sealed class RecordProblems(Func<string, DcsRecord?> findRecord)
                 key.Value.GetHashCode(StringComparison.Ordinal),
                 findRecord(key.Name)
             )
+            {
+                Newer = newer,
+            }
         );
 
     private JsonElement? Read(RecordValue key, JsonValueKind kind, Func<JsonElement, string?>? check)

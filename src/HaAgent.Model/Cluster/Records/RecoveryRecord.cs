@@ -9,7 +9,7 @@ public static class RecoveryRecord
 {
     /// <summary>Returns null if the key is absent or unreadable.</summary>
     public static QuorumRecovery? Read(RecordValue? key, RecordProblems problems) =>
-        key is not null && problems.ReadObject(key, Validate) is { } record
+        key is not null && problems.ReadVersioned(key, Validate) is { } record
             ? new(ReadId(record), [.. record.GetTexts("addresses")]) { IsCopy = record.IsTrue("copy") }
             : null;
 
@@ -18,6 +18,7 @@ public static class RecoveryRecord
         JsonText.Compact(
             new JsonObject
             {
+                [FormatVersion.Field] = FormatVersion.Current,
                 ["abandoned_dcs"] = $"{recovery.AbandonedDcs:x}",
                 ["copy"] = recovery.IsCopy,
                 ["addresses"] = new JsonArray([.. recovery.Addresses.Select(address => JsonValue.Create(address))]),

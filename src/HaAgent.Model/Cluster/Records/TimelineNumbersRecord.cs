@@ -27,7 +27,7 @@ public static class TimelineNumbersRecord
     /// <summary>Parses the key. If the value is unreadable, returns the last valid one with the new version.</summary>
     public static TimelineNumbers Read(RecordValue key, TimelineNumbers lastGood, RecordProblems problems)
     {
-        if (problems.ReadObject(key, fields => FieldRule.Check(fields, Rules)) is not { } record)
+        if (problems.ReadVersioned(key, fields => FieldRule.Check(fields, Rules)) is not { } record)
         {
             return lastGood with { Version = key.Version };
         }
@@ -49,6 +49,7 @@ public static class TimelineNumbersRecord
     {
         var record = new JsonObject
         {
+            [FormatVersion.Field] = FormatVersion.Current,
             ["highest"] = numbers.Highest.Value,
             ["current"] = numbers.Current.Value,
             ["leader"] = numbers.Leader.Value,

@@ -1,3 +1,4 @@
+using HaAgent.Model.Formats;
 using HaAgent.Platform.FileSystem;
 
 namespace HaAgent.Postgres.Configuration.Settings;
@@ -17,11 +18,8 @@ internal sealed class SidecarFile(PostgresOptions options, string name)
 
     public static string GetPath(PostgresOptions options, string name) =>
         IsNextToDataDirectory(options)
-            ? $"{options.DataDirectory}.haagent-{name}"
-            : Path.Combine(
-                options.RunDirectory!,
-                $"{options.DataDirectory.Replace('/', '-').TrimStart('-')}.haagent-{name}"
-            );
+            ? SidecarPaths.NextTo(options.DataDirectory, name)
+            : SidecarPaths.InRunDirectory(options.RunDirectory!, options.DataDirectory, name);
 
     /// <exception cref="IOException">The answer is unknown.</exception>
     public bool Exists =>
@@ -34,6 +32,9 @@ internal sealed class SidecarFile(PostgresOptions options, string name)
         UnixFileSystem.Exists(Location)
             ? File.ReadAllText(Location)
             : DirectoryAttribute.Read(options.DataDirectory, name);
+
+    /// <summary>Checks the version of a text file. Returns null if the file is absent or its version is known.</summary>
+    public NewerRecord? FindNewerVersion() => FormatVersion.Check(Read(), Location);
 
     /// <exception cref="IOException">The file cannot be written.</exception>
     public void Write(string content)

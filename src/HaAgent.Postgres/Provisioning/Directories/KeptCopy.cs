@@ -1,5 +1,6 @@
 using System.Globalization;
 using HaAgent.Model.Findings;
+using HaAgent.Model.Formats;
 using HaAgent.Platform.FileSystem;
 using HaAgent.Postgres.Server.Monitoring;
 
@@ -18,6 +19,9 @@ internal sealed record KeptCopy(string Location, string ReplacementSystem, strin
 
     /// <summary>False after an interrupted move or deletion. <c>global</c> arrives last and is deleted first.</summary>
     public bool IsComplete => Directory.Exists(Path.Join(Location, "global"));
+
+    /// <summary>The marker, if a later version has written it. The other values are then unknown.</summary>
+    public NewerRecord? Newer { get; private init; }
 
     public bool IsOnFullDisk => Linked.Append(Location).Where(Directory.Exists).Any(path => GetRoom(path) < 0);
 
@@ -85,6 +89,11 @@ internal sealed record KeptCopy(string Location, string ReplacementSystem, strin
         if (!isOwn || !File.Exists(marker) || File.ReadAllLines(marker) is not [var system, .. var linked])
         {
             return null;
+        }
+
+        if (FormatVersion.Check(system, marker) is { } newer)
+        {
+            return new(location, ReplacementSystem: "", Linked: []) { Newer = newer };
         }
 
         var suffix = location[location.LastIndexOf(Infix, StringComparison.Ordinal)..];

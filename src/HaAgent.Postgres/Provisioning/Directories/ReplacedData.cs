@@ -123,7 +123,9 @@ internal sealed class ReplacedData : IDisposable
     }
 
     private List<KeptCopy> FindCopiesFor(string? system) =>
-        KeptCopy.FindAll(_context.DataDirectory).FindAll(copy => copy.ReplacementSystem == system);
+        KeptCopy
+            .FindAll(_context.DataDirectory)
+            .FindAll(copy => copy.ReplacementSystem == system && copy.Newer is null);
 
     private void MakeRoom(KeptCopy? copy)
     {

@@ -1,3 +1,4 @@
+using HaAgent.Model.Formats;
 using HaAgent.Postgres.Configuration.Settings;
 
 namespace HaAgent.Postgres.Server.Control;
@@ -13,6 +14,7 @@ namespace HaAgent.Postgres.Server.Control;
 /// creation fails after that point, the data directory is moved aside instead of deleted, because it may hold client
 /// data.
 /// </para>
+/// <para>Reading or changing the content of a marker of a later version throws <see cref="IOException"/>.</para>
 /// </remarks>
 internal sealed class CreationMarker(PostgresOptions options)
 {
@@ -39,7 +41,7 @@ internal sealed class CreationMarker(PostgresOptions options)
     /// </summary>
     public IEnumerable<string> Tablespaces => Lines.Where(Path.IsPathRooted);
 
-    private IEnumerable<string> Lines => (_file.Read() ?? "").Split('\n').Skip(1);
+    private IEnumerable<string> Lines => (Read() ?? "").Split('\n').Skip(1);
 
     /// <summary>Writes the marker.</summary>
     /// <param name="tablespaces">
@@ -49,6 +51,7 @@ internal sealed class CreationMarker(PostgresOptions options)
     /// <exception cref="IOException">The marker cannot be written. The creation must not start.</exception>
     public void Write(string method, params IEnumerable<string> tablespaces)
     {
+        RequireKnownVersion();
         var text = method + "\n";
         foreach (var directory in tablespaces.Where(directory => !directory.Contains('\n', StringComparison.Ordinal)))
         {
@@ -61,7 +64,7 @@ internal sealed class CreationMarker(PostgresOptions options)
 
     public void RecordAcceptedConnections()
     {
-        if (_file.Read() is { } text && !ServerHasAcceptedConnections)
+        if (Read() is { } text && !ServerHasAcceptedConnections)
         {
             _file.Write(text.Split('\n')[0] + "\n" + AcceptedConnectionsLine + "\n");
         }
@@ -69,7 +72,25 @@ internal sealed class CreationMarker(PostgresOptions options)
 
     public void Remove()
     {
+        RequireKnownVersion();
         IsOfThisProcess = false;
         _file.Remove();
+    }
+
+    /// <summary>Returns the marker if a later version has written it; otherwise null.</summary>
+    public NewerRecord? FindNewerVersion() => _file.FindNewerVersion();
+
+    private string? Read()
+    {
+        RequireKnownVersion();
+        return _file.Read();
+    }
+
+    private void RequireKnownVersion()
+    {
+        if (FindNewerVersion() is { } newer)
+        {
+            throw new IOException(newer.Message);
+        }
     }
 }

@@ -24,6 +24,12 @@ internal sealed class DataDirectoryReader(
         var path = options.DataDirectory;
         try
         {
+            // The marker decides whether the files may be deleted.
+            if (creationMarker.FindNewerVersion() is { } newer)
+            {
+                return new DataDirectory.Unreadable(newer.Message);
+            }
+
             if (!UnixFileSystem.Exists(path))
             {
                 return new DataDirectory.Empty();

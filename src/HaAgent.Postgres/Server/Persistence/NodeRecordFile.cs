@@ -1,8 +1,4 @@
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
-using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Platform.FileSystem;
@@ -29,15 +25,18 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
     private readonly string _cluster;
     private readonly DiskThread _disk;
     private readonly TimeProvider _clock;
-    private NodeRecord? _recordAtStartup;
+    private NodeRecordReading _atStartup = new NodeRecordReading.Absent();
 
     private NodeRecordFile(PostgresOptions options, string cluster, TimeProvider clock)
     {
-        _file = new SidecarFile(options, "record");
+        _file = new SidecarFile(options, NodeRecordFormat.FileName);
         _cluster = cluster;
         _disk = new DiskThread(clock);
         _clock = clock;
     }
+
+    /// <summary>The file, if a later version has written it. No save then succeeds.</summary>
+    public NewerRecord? Newer => (_atStartup as NodeRecordReading.TooNew)?.Newer;
 
     /// <summary>
     /// Creates the instance and loads the record that <see cref="Read"/> returns. If the file is corrupt or unreadable,
@@ -54,21 +53,26 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
     )
     {
         var file = new NodeRecordFile(options, cluster, clock);
-        try
+        file._atStartup = await file.LoadAsync().ConfigureAwait(false);
+        if (file._atStartup is NodeRecordReading.Damaged(var problem))
         {
-            var json = await file._disk.RunAsync(file._file.Read, DiskTimeout).ConfigureAwait(false);
-            file._recordAtStartup = json is null ? null : Parse(json, cluster);
-        }
-        catch (Exception e) when (IsDiskError(e) || IsFormatError(e))
-        {
-            PgLog.NodeRecordUnreadable(log, file._file.Location, e.Message);
-            file._recordAtStartup = new NodeRecord { WasUnreadable = true };
+            PgLog.NodeRecordUnreadable(log, file._file.Location, problem);
         }
 
         return file;
     }
 
-    public NodeRecord? Read() => _recordAtStartup;
+    /// <summary>Returns whether the saved record is that of another namespace or scope. Blocks on the disk.</summary>
+    public static bool BelongsToOtherCluster(PostgresOptions options, string cluster) =>
+        ReadFile(new SidecarFile(options, NodeRecordFormat.FileName), cluster) is NodeRecordReading.OfOtherCluster;
+
+    public NodeRecord? Read() =>
+        _atStartup switch
+        {
+            NodeRecordReading.Found found => found.Record,
+            NodeRecordReading.Absent or NodeRecordReading.OfOtherCluster => null,
+            NodeRecordReading.Damaged or NodeRecordReading.TooNew => new NodeRecord { WasUnreadable = true },
+        };
 
     public async Task<StepResult> SaveAsync(NodeRecord record, CancellationToken cancellationToken)
     {
@@ -88,143 +92,38 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
 
     private static bool IsDiskError(Exception e) => e is IOException or UnauthorizedAccessException or TimeoutException;
 
-    private static bool IsFormatError(Exception e) =>
-        e is KeyNotFoundException or InvalidOperationException or FormatException;
-
-    private void Write(NodeRecord record)
-    {
-        var json = new JsonObject
-        {
-            ["cluster"] = _cluster,
-            ["system_identifier"] = record.SystemIdentifier,
-            ["copy_id"] = record.CopyId,
-            ["generation"] = record.Generation,
-            ["previous_system_identifier"] = record.PreviousSystemIdentifier,
-            ["timeline"] = record.HighestPosition.Timeline.Value,
-            ["lsn"] = record.HighestPosition.Lsn.Value,
-            ["acknowledged_timeline"] = record.Acknowledged.Timeline.Value,
-            ["acknowledged_lsn"] = record.Acknowledged.Lsn.Value,
-            ["unverified"] = record.IsUnverified,
-            ["newer_history"] = record.HasNewerHistory,
-            ["was_unreadable"] = record.WasUnreadable,
-            ["abandoned_dcs"] = $"{record.AbandonedDcs:x}",
-            ["previous_dcs"] = $"{record.PreviousDcs:x}",
-            ["predates_recovery"] = record.PredatesRecovery,
-            ["cluster_timeline"] = record.RememberedTimeline.Value,
-            ["dcs_cluster_id"] = record.Dcs.ClusterId,
-            ["dcs_revision"] = record.Dcs.Version.ToNumber(),
-            ["standby_config_revision"] = record.StandbyConfigVersion.ToNumber(),
-            ["standby_config_lost"] = record.HasLostStandbyConfig,
-            ["allows_takeover"] = record.AllowsTakeover,
-            ["sync_leader"] = record.Sync.Leader.ToString(),
-            ["sync_quorum"] = record.Sync.Quorum,
-            ["sync_standbys"] = new JsonArray([.. record.Sync.Voters.Select(name => JsonValue.Create(name))]),
-        };
-        if (record.LastingState.Revision > 0)
-        {
-            json["state"] = JsonNode.Parse(record.LastingState.ToJson());
-        }
-
-        if (record.Upstream is { } upstream)
-        {
-            json["upstream"] = new JsonObject { ["name"] = upstream.Name.Value, ["conn_url"] = upstream.ConnUrl };
-        }
-
-        if (record.Dcs.Voters is { } voters)
-        {
-            json["dcs_voters"] = voters.Ids;
-            json["dcs_term"] = voters.Term;
-        }
-
-        json["members"] = new JsonArray([.. record.KnownMembers.Select(FormatMember)]);
-        _file.Write(json.ToJsonString() + "\n");
-    }
-
-    /// <summary>Returns whether the saved record is that of another namespace or scope. Blocks on the disk.</summary>
-    public static bool BelongsToOtherCluster(PostgresOptions options, string cluster)
+    private async Task<NodeRecordReading> LoadAsync()
     {
         try
         {
-            return new SidecarFile(options, "record").Read() is { } json && Parse(json, cluster) is null;
+            return await _disk.RunAsync(() => ReadFile(_file, _cluster), DiskTimeout).ConfigureAwait(false);
         }
-        catch (Exception e) when (IsDiskError(e) || IsFormatError(e))
+        catch (TimeoutException e)
         {
-            return false;
+            return new NodeRecordReading.Damaged(e.Message);
         }
     }
 
-    private static NodeRecord? Parse(string json, string cluster)
+    private void Write(NodeRecord record)
     {
-        if (!JsonInput.TryParse(json, out var root, out var problem))
+        // A file that could not be read at the start may be too new as well.
+        if (ReadFile(_file, _cluster) is NodeRecordReading.TooNew(var newer))
         {
-            throw new FormatException(problem);
+            throw new IOException(newer.Message);
         }
 
-        if (ParseString(root.GetProperty("cluster")) != cluster)
+        _file.Write(NodeRecordFormat.Write(record, _cluster));
+    }
+
+    private static NodeRecordReading ReadFile(SidecarFile file, string cluster)
+    {
+        try
         {
-            return null;
+            return NodeRecordFormat.Read(file.Read(), cluster, file.Location);
         }
-
-        return new NodeRecord
+        catch (Exception e) when (IsDiskError(e))
         {
-            SystemIdentifier = ParseString(root.GetProperty("system_identifier")),
-            CopyId = ParseString(root.GetProperty("copy_id")),
-            Generation = root.GetInteger("generation") ?? 0,
-            LastingState = JsonInput.Deserialize($"{root.GetField("state")}", OperationJson.Default.LastingState)
-                ?? LastingState.None,
-            PreviousSystemIdentifier = root.GetText("previous_system_identifier") ?? "",
-            HighestPosition = new(
-                ParseTimeline(root.GetProperty("timeline")),
-                new(root.GetProperty("lsn").GetUInt64())
-            ),
-            Acknowledged = new(root.GetTimeline("acknowledged_timeline"), root.GetLsn("acknowledged_lsn")),
-            IsUnverified = root.GetProperty("unverified").GetBoolean(),
-            HasNewerHistory = root.GetProperty("newer_history").GetBoolean(),
-            WasUnreadable = root.IsTrue("was_unreadable"),
-            AbandonedDcs = QuorumRecovery.ParseId(root.GetText("abandoned_dcs")),
-            PreviousDcs = QuorumRecovery.ParseId(root.GetText("previous_dcs")),
-            PredatesRecovery = root.IsTrue("predates_recovery"),
-            RememberedTimeline = ParseTimeline(root.GetProperty("cluster_timeline")),
-            Dcs = new(
-                root.GetProperty("dcs_cluster_id").GetUInt64(),
-                new(root.GetProperty("dcs_revision").GetInt64()),
-                ParseVoters(root)
-            ),
-            StandbyConfigVersion = new(root.GetInteger("standby_config_revision") ?? 0),
-            HasLostStandbyConfig = root.IsTrue("standby_config_lost"),
-            AllowsTakeover = root.IsTrue("allows_takeover"),
-            Sync = new(
-                new(ParseString(root.GetProperty("sync_leader"))),
-                root.GetProperty("sync_quorum").GetUInt16(),
-                [.. root.GetProperty("sync_standbys").EnumerateArray().Select(ParseString)],
-                DcsVersion.Absent
-            ),
-            Upstream = root.TryGetProperty("upstream", out var upstream) ? ParseUpstream(upstream) : null,
-            KnownMembers = [.. root.GetItems("members").Select(ParseMember)],
-        };
+            return new NodeRecordReading.Damaged(e.Message);
+        }
     }
-
-    private static DcsVoters? ParseVoters(JsonElement root) =>
-        root.GetText("dcs_voters") is { } ids ? new(ids, root.GetProperty("dcs_term").GetInt64()) : null;
-
-    private static JsonObject FormatMember(KnownMember member) =>
-        new() { ["name"] = member.Name.Value, ["api_url"] = member.ApiUrl };
-
-    private static KnownMember ParseMember(JsonElement value) =>
-        new(new(ParseString(value.GetProperty("name"))), ParseString(value.GetProperty("api_url")));
-
-    private static Upstream? ParseUpstream(JsonElement value)
-    {
-        var url = ParseString(value.GetProperty("conn_url"));
-        return MemberUrl.IsSafeConnUrl(url) ? new Upstream(new(ParseString(value.GetProperty("name"))), url) : null;
-    }
-
-    private static Timeline ParseTimeline(JsonElement value)
-    {
-        var id = value.GetUInt32();
-        return id <= Timeline.MaxId ? new Timeline(id) : throw new FormatException("A timeline is out of range.");
-    }
-
-    private static string ParseString(JsonElement value) =>
-        value.GetString() ?? throw new FormatException("A string is null.");
 }

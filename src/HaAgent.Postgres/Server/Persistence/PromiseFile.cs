@@ -15,6 +15,10 @@ namespace HaAgent.Postgres.Server.Persistence;
 /// The first line holds the boot ID, the promise's expiry on the monotonic clock of that boot, the promise's
 /// duration, and the leader's name. Times are in ticks of 100 ns. After a reboot the elapsed time is unknown, so the
 /// full duration applies again. The second line names the cluster.
+/// <para>
+/// A file of a later version is left as it is. It counts as a promise after each start and stops automatic promotions,
+/// so it keeps any new promise too.
+/// </para>
 /// </remarks>
 /// <param name="cluster">
 /// The namespace and scope, as in <c>/service/demo/</c>. A promise that was given in another cluster is ignored.
@@ -37,6 +41,19 @@ public sealed class PromiseFile(PostgresOptions options, string cluster, TimePro
     private readonly Lock _gate = new();
     private Instant _savedUntil;
 
+    /// <summary>Returns the file if a later version has written it. Returns null if it cannot be read.</summary>
+    public NewerRecord? FindNewerVersion()
+    {
+        try
+        {
+            return _file.FindNewerVersion();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
     public FailsafePromise? Read()
     {
         var now = Instant.Now(clock);
@@ -45,6 +62,11 @@ public sealed class PromiseFile(PostgresOptions options, string cluster, TimePro
             if (_file.Read() is not { } content)
             {
                 return null;
+            }
+
+            if (FormatVersion.Check(content, _file.Location) is not null)
+            {
+                return new FailsafePromise(NodeName.None, now, now + FallbackDuration);
             }
 
             var lines = content.Trim().Split('\n', 2);
@@ -84,7 +106,7 @@ public sealed class PromiseFile(PostgresOptions options, string cluster, TimePro
     {
         lock (_gate)
         {
-            if (promise.Until <= _savedUntil)
+            if (promise.Until <= _savedUntil || FindNewerVersion() is not null)
             {
                 return true;
             }
@@ -109,7 +131,7 @@ public sealed class PromiseFile(PostgresOptions options, string cluster, TimePro
     {
         lock (_gate)
         {
-            if (promise.Until < _savedUntil)
+            if (promise.Until < _savedUntil || FindNewerVersion() is not null)
             {
                 return;
             }

@@ -90,6 +90,11 @@ internal static class PrimaryAndPauseExamples
                 .WithoutLeader()
                 .WithCluster(c => c with { History = [new(new(1), new(1), "", null, null)] })
         ),
+        Expect<Decision.Fence>(
+            ReasonId.RecordTooNew,
+            "A restarted agent finds its primary running, no leader, and early takeovers in an unknown format",
+            WithRenewalDue(AdoptedPrimary()).WithoutLeader().WithNewerKey(DcsRecord.Deposed)
+        ),
         Expect<Decision.AcquireLock>(
             ReasonId.AcquiringAsPrimary,
             "A restarted agent finds its primary running and no leader",

@@ -157,6 +157,11 @@ internal static class ReplicaExamples
             ReplicaWithRewindState(RewindState.Failed)
         ),
         Expect<Decision.Wait>(
+            ReasonId.RecordTooNew,
+            "A replica has diverged, and a later version has written the timelines",
+            ReplicaWithRewindState(RewindState.Needed).WithNewerKey(DcsRecord.Timelines)
+        ),
+        Expect<Decision.Wait>(
             ReasonId.DivergedNeedsReinit,
             "A replica has diverged, and the settings allow no repair",
             Given.Replica().WithState(s => s.With(new() { Rewind = RewindState.Failed, HasTimelineCollision = true }))

@@ -125,6 +125,11 @@ internal static class StoppedServerExamples
         ),
         Expect<JobSpec.StartPrimary>(
             ReasonId.RestartAfterCrash,
+            "The primary has crashed, the lease is valid, and a later version has written the node record",
+            CrashedLeader().WithAllPeersPolled().WithNewerFile()
+        ),
+        Expect<JobSpec.StartPrimary>(
+            ReasonId.RestartAfterCrash,
             "The primary has crashed, primary_start_timeout is 0, and no candidate can take over",
             CrashedLeaderWithZeroTimeout().WithUnreachablePeer("b").WithUnreachablePeer("c")
         ),
