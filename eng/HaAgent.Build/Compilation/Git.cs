@@ -24,6 +24,23 @@ internal static class Git
             : DateTimeOffset.UtcNow;
     }
 
+    /// <summary>
+    /// Returns the relative paths of the tracked files, and of the new files that git does not ignore. In a source
+    /// archive, returns all files except build output and installed tools.
+    /// </summary>
+    public static async Task<IEnumerable<string>> ListFilesAsync(CancellationToken cancellation)
+    {
+        var output = await TryRunAsync(["ls-files", "-z", "--cached", "--others", "--exclude-standard"], cancellation);
+        if (output.Length > 0)
+        {
+            return output.Split('\0').Where(file => File.Exists(Path.Join(Paths.Root, file)));
+        }
+
+        var directories = Directory.GetDirectories(Paths.Root).Select(Paths.ToRelative);
+        var files = Paths.GetSourceFiles([.. directories.Except([".git", "artifacts", "node_modules"])]);
+        return Directory.GetFiles(Paths.Root).Concat(files).Select(Paths.ToRelative);
+    }
+
     private static async Task<string> TryRunAsync(string[] arguments, CancellationToken cancellation)
     {
         await using var scope = new ProcessScope();

@@ -3,18 +3,10 @@ using HaAgent.Build.Processes;
 
 namespace HaAgent.Build.Compilation;
 
-/// <summary>Runs the formatter and the analyzers on the C# sources, and ShellCheck on the shell scripts.</summary>
+/// <summary>Runs the formatter and the analyzers on the C# sources.</summary>
 internal static class Lint
 {
     private static readonly string[] RestoreTools = ["tool", "restore"];
-    private static readonly string[] ShellScripts =
-    [
-        "build.sh",
-        ".ci/run",
-        "tests/HaAgent.Testing/Patroni/unpack.sh",
-        "tests/HaAgent.EndToEnd.Tests/Examples/mount-disk.sh",
-        .. Paths.GetSourceFiles("packaging/deb", "packaging/examples", "packaging/libexec").Where(IsShellScript),
-    ];
 
     // In a shared directory, the builds with and without analyzers would invalidate each other's output.
     private static string OutputDirectory => Path.Join(Paths.Artifacts, "lint");
@@ -38,12 +30,11 @@ internal static class Lint
         await dotnet.RunAsync(["csharpier", "format", "."], cancellation);
     }
 
-    /// <summary>Checks the shell scripts and the formatting without changing any file.</summary>
-    /// <exception cref="BuildException">A file is not formatted, or ShellCheck reported a problem.</exception>
+    /// <summary>Checks the formatting without changing any file.</summary>
+    /// <exception cref="BuildException">A file is not formatted.</exception>
     public static async Task CheckAsync(CancellationToken cancellation)
     {
         await using var scope = new ProcessScope();
-        await scope.RunQuietlyAsync(new Invocation("shellcheck", ShellScripts), cancellation);
         await scope.RunQuietlyAsync(new Invocation("dotnet", RestoreTools), cancellation);
         try
         {
@@ -54,6 +45,4 @@ internal static class Lint
             throw new BuildException($"Some files are not formatted. Run \"./build.sh format\".\n{e.Message}");
         }
     }
-
-    private static bool IsShellScript(string file) => File.ReadLines(file).FirstOrDefault() == "#!/bin/sh";
 }

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using Bullseye;
 using HaAgent.Build.Common;
 using HaAgent.Build.Compilation;
+using HaAgent.Build.Linting;
 using HaAgent.Build.Mutation;
 using HaAgent.Build.Processes;
 using HaAgent.Build.Servers;
@@ -81,7 +82,7 @@ internal sealed class TierVerbs(string tier, bool resumes, CancellationToken can
 
             if (!parts.Contains("lint"))
             {
-                _omittedSteps.AddRange("format-check", "analyzers", "architecture");
+                _omittedSteps.AddRange("format-check", "shell", "analyzers", "architecture");
             }
         }
 
@@ -104,6 +105,7 @@ internal sealed class TierVerbs(string tier, bool resumes, CancellationToken can
     private void AddLintSteps(TestSuite architectureTests)
     {
         Add("format-check", after: [], () => Lint.CheckAsync(cancellation));
+        Add("shell", after: [], () => ShellLint.CheckAsync(cancellation));
         Add("analyzers", after: [], () => Lint.AnalyzeAsync(cancellation));
         AddTests("architecture", after: ["analyzers"], architectureTests);
     }
