@@ -186,6 +186,18 @@ need_documentation_tools() {
   need mkdocs-material /usr/share/doc/mkdocs-material/copyright
 }
 
+# Debian's Node.js is too old, so it is not among the packages that this script installs. The options are those of the
+# verb "lint" or "test --all".
+need_lint_tools() {
+  [[ $* != *--part* || $* == *lint* ]] || return 0
+  need shellcheck shellcheck
+  local version
+  version=$(node --version 2>/dev/null) || version=none
+  if [[ ! $version =~ ^v([0-9]+) ]] || ((BASH_REMATCH[1] < 26)) || ! command -v npm >/dev/null; then
+    die "the JavaScript checks need Node.js 26 or later, with npm (found: $version). See https://nodejs.org/en/download"
+  fi
+}
+
 find_missing_packages() {
   need ca-certificates /etc/ssl/certs/ca-certificates.crt # for NuGet
   # The option --part implies --all, and the patterns below expect that option first.
@@ -208,7 +220,7 @@ find_missing_packages() {
     'bench chart '* | 'bench clients '* | 'bench takeover '*) need iputils-arping arping ;;&
     'test --all '* | 'e2e '*) need_browser && need prometheus promtool ;;&
     'test --all '* | 'e2e '* | 'postgres '*) need patchelf patchelf ;;&
-    'test --all '* | 'lint '*) need shellcheck shellcheck ;;&
+    'test --all '* | 'lint '*) need_lint_tools "$@" ;;&
     'test --all '* | 'docs '*) need_documentation_tools ;;
     'soak watchdog '*) need_virtual_machine ;;
     'test '*--extended* | 'integration '* | 'etcd '* | 'coverage '* | 'mutants '*) need_cluster && need_test_tools ;;
@@ -291,7 +303,7 @@ compile_build_program() {
 }
 
 if [[ $* == clean ]]; then
-  rm -rf artifacts {src,tests,tools,eng}/*/{bin,obj}
+  rm -rf artifacts node_modules {src,tests,tools,eng}/*/{bin,obj}
   exit
 fi
 find_sdk

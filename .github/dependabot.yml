@@ -18,6 +18,14 @@ updates:
       - dependency-name: Serilog.*.Hosting
         update-types: ["version-update:semver-major"]
 
+  - package-ecosystem: npm
+    directory: /
+    schedule:
+      interval: weekly
+    groups:
+      npm:
+        patterns: ["*"]
+
   - package-ecosystem: github-actions
     directories: [/, /.github/actions/build]
     schedule:

@@ -19,7 +19,7 @@ internal static class BuildCommandLine
             new HelpOption(),
             CreateDemoVerb(programs),
             CreateTestVerb(cancellation),
-            CreateVerb("lint", "Check the format, and run the analyzers and the architecture tests.")
+            CreateVerb("lint", "Check the format, and run the linters, the analyzers and the architecture tests.")
                 .WithAction(_ => new TierVerbs("lint", resumes: false, cancellation).LintAsync()),
             CreateFilteredVerb("unit", "Run the unit tests.", suites.UnitAsync),
             CreateFilteredVerb(

@@ -1,5 +1,5 @@
 name: Run build.sh
-description: Installs the .NET SDK and micromamba, runs one verb, and uploads the logs of a failure.
+description: Installs the .NET SDK and the other tools of a verb, runs that verb, and uploads the logs of a failure.
 
 inputs:
   arguments:
@@ -25,6 +25,16 @@ runs:
     - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
       with:
         init-shell: none
+
+    # Only the linters need Node.js, so every other job shows that it works without. The container has no libatomic.
+    - if: contains(inputs.arguments, 'lint')
+      shell: bash
+      run: apt-get update && apt-get install --yes --no-install-recommends libatomic1
+
+    - if: contains(inputs.arguments, 'lint')
+      uses: actions/setup-node@48b55a011bda9f5d6aeb4c2d9c7362e8dae4041e # v6.4.0
+      with:
+        node-version: 26
 
     - shell: bash
       run: set -x && timeout ${{ inputs.timeout }} ./build.sh ${{ inputs.arguments }}

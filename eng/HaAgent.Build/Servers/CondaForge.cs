@@ -7,6 +7,8 @@ namespace HaAgent.Build.Servers;
 internal static class CondaForge
 {
     private const string KubernetesVersion = "1.34";
+    private const string RuffVersion = "0.16.9";
+    private const string MypyVersion = "2.3.0";
 
     /// <summary>Downloads Kubernetes, Helm and CoreDNS once, and returns the directory of their programs.</summary>
     public static async Task<string> GetKubernetesAsync(CancellationToken cancellation)
@@ -39,6 +41,15 @@ internal static class CondaForge
             InstallAsync(prefix, ["kubernetes-helm=4.2"], cancellation)
         );
         return Path.Join(prefix, "bin/helm");
+    }
+
+    /// <summary>Downloads Ruff and mypy once, and returns the directory of their programs.</summary>
+    public static async Task<string> GetPythonCheckersAsync(CancellationToken cancellation)
+    {
+        var prefix = Path.Join(PostgresVersions.Downloads, $"ruff-{RuffVersion}-mypy-{MypyVersion}");
+        string[] packages = [$"ruff={RuffVersion}", $"mypy={MypyVersion}"];
+        await PostgresVersions.DownloadOnceAsync(prefix, () => InstallAsync(prefix, packages, cancellation));
+        return Path.Join(prefix, "bin");
     }
 
     /// <exception cref="BuildException">micromamba is missing, or the download failed.</exception>

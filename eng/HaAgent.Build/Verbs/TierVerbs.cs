@@ -48,7 +48,7 @@ internal sealed class TierVerbs(string tier, bool resumes, CancellationToken can
         // At idle priority, the sample would never finish on a machine that is busy with other work.
         AddTests("simulation", after: ["unit"], Suites.SimulationSample);
         return RunAsync(
-            "./build.sh lint             the formatter, the analyzers and the architecture tests",
+            "./build.sh lint             the formatter, the linters, the analyzers and the architecture tests",
             "./build.sh test --extended  the other tests of a pull request: Consul, more clusters, every scenario",
             "./build.sh test --all       all of these, the slow tests and the mutants; takes hours"
         );
@@ -82,7 +82,7 @@ internal sealed class TierVerbs(string tier, bool resumes, CancellationToken can
 
             if (!parts.Contains("lint"))
             {
-                _omittedSteps.AddRange("format-check", "shell", "analyzers", "architecture");
+                _omittedSteps.AddRange("format-check", "shell", "javascript", "python", "analyzers", "architecture");
             }
         }
 
@@ -106,6 +106,8 @@ internal sealed class TierVerbs(string tier, bool resumes, CancellationToken can
     {
         Add("format-check", after: [], () => Lint.CheckAsync(cancellation));
         Add("shell", after: [], () => ShellLint.CheckAsync(cancellation));
+        Add("javascript", after: [], () => ScriptLint.CheckJavaScriptAsync(cancellation));
+        Add("python", after: [], () => ScriptLint.CheckPythonAsync(cancellation));
         Add("analyzers", after: [], () => Lint.AnalyzeAsync(cancellation));
         AddTests("architecture", after: ["analyzers"], architectureTests);
     }
