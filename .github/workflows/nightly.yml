@@ -10,6 +10,9 @@ on:
 permissions:
   contents: read
 
+env:
+  HAAGENT_FUZZ_SEED: ${{ github.run_number }} # Each run tries other inputs.
+
 jobs:
   slow:
     runs-on: ubuntu-24.04

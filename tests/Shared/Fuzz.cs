@@ -14,8 +14,23 @@ internal static class Fuzz
     private static readonly int Seed = ReadVariable("HAAGENT_FUZZ_SEED", 1);
 
     /// <summary>Calls <paramref name="property"/> with generated inputs.</summary>
-    /// <exception cref="CsCheckException">The property threw. The message shows a shrunk input.</exception>
+    /// <exception cref="CsCheckException">
+    /// The property threw. The message shows how to repeat the run, and a shrunk input.
+    /// </exception>
     public static void Check<T>(Gen<T> generator, Action<T> property)
+    {
+        try
+        {
+            CheckInputs(generator, property);
+        }
+        catch (Exception e)
+        {
+            var variables = $"HAAGENT_FUZZ_SEED={Seed} HAAGENT_FUZZ_INPUTS={Inputs}";
+            throw new CsCheckException($"To repeat this failure, run the test with {variables}.\n{e.Message}", e);
+        }
+    }
+
+    private static void CheckInputs<T>(Gen<T> generator, Action<T> property)
     {
         var random = new PCG(1, (ulong)Seed);
         for (var i = 0; i < Inputs; i++)

@@ -40,6 +40,7 @@ internal sealed class TierVerbs(string tier, bool resumes, CancellationToken can
 
     public Task<int> QuickAsync()
     {
+        ReportFuzzSeed();
         Add("build", after: [], BuildTestsAsync);
         AddTests("unit", after: ["build"], Suites.UnitTests.Select(InQuickTier));
         AddTests("integration", after: ["unit"], Suites.IntegrationTests.Select(InQuickTier));
@@ -58,6 +59,7 @@ internal sealed class TierVerbs(string tier, bool resumes, CancellationToken can
 
     public Task<int> ExtendedAsync()
     {
+        ReportFuzzSeed();
         Add("build", after: [], DownloadConsulAndBuildTestsAsync);
         var unitTests = Suites.UnitTests.Select(suite => suite with { MayBeEmpty = true });
         AddTests("integration", after: ["build"], Suites.IntegrationTests.Concat(unitTests).Select(InExtendedTier));
@@ -86,6 +88,7 @@ internal sealed class TierVerbs(string tier, bool resumes, CancellationToken can
             }
         }
 
+        ReportFuzzSeed();
         AddLintSteps(Suites.Architecture);
         Add("build", after: ["architecture"], DownloadConsulAndBuildTestsAsync);
         AddTests("unit", after: ["build"], Suites.UnitTests.Select(Suites.WithFullFuzzing));
@@ -208,6 +211,11 @@ internal sealed class TierVerbs(string tier, bool resumes, CancellationToken can
 
         return _summary.Print(otherChecks);
     }
+
+    private void ReportFuzzSeed() =>
+        Report(
+            $"the fuzz tests use HAAGENT_FUZZ_SEED={Environment.GetEnvironmentVariable("HAAGENT_FUZZ_SEED") ?? "1"}"
+        );
 
     private void ReportRunningSteps()
     {
