@@ -109,8 +109,12 @@ internal sealed record WalPageReader(
             : null;
     }
 
-    private static bool AreValidSizes(uint segment, uint page) =>
-        BitOperations.IsPow2(segment) && segment >= MinSegmentBytes && page is >= MinPageBytes and <= MaxPageBytes;
+    private static bool AreValidSizes(uint segment, uint page)
+    {
+        var isSegmentValid = BitOperations.IsPow2(segment) && segment >= MinSegmentBytes;
+        var isPageValid = BitOperations.IsPow2(page) && page is >= MinPageBytes and <= MaxPageBytes;
+        return isSegmentValid && isPageValid;
+    }
 
     /// <summary>Reads a byte range. Returns null if the file is missing or too short.</summary>
     private static byte[]? Read(string path, long offset, int length)
