@@ -182,6 +182,7 @@ public abstract class PostgresContractTests
             var sender = primary.WalSenders[0];
             Assert.Equal(("b", "b"), (sender.ApplicationName, sender.Slot));
             Assert.Equal((WalSenderState.Streaming, WalSenderSyncState.Async), (sender.State, sender.SyncState));
+            Assert.True(sender.IsPhysical);
             Assert.Equal(RemoteServerState.Primary, await b.QueryRemoteRoleAsync(a));
             Assert.Equal(RemoteServerState.Standby, await a.QueryRemoteRoleAsync(b));
         });

@@ -110,6 +110,7 @@ internal static class SimProbeQuery
                     Written = stream.Flushed,
                     Replayed = stream.Replayed,
                     Slot = stream.Slot?.Name,
+                    IsPhysical = true,
                 }
             );
         }
