@@ -204,6 +204,13 @@ public abstract class PostgresContractTests
 
             var alone = await b.WaitUntilAsync(sql => !sql.IsReplayingLocalWal);
             Assert.Equal((Lsn.Unknown, end), (alone.Received, alone.Position));
+
+            await b.FollowAsync(a);
+
+            // The receive LSN is set to the start of the segment when streaming is requested, even if that fails.
+            var requested = await b.WaitUntilAsync(sql => sql.Received.IsKnown);
+            Assert.Equal((false, end), (requested.IsStreaming, requested.Position));
+            Assert.Equal(end.Value - (end.Value % (16 << 20)), requested.Received.Value);
         });
 
     [Fact]

@@ -35,7 +35,7 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
     /// <summary>True if the walreceiver is streaming.</summary>
     public bool IsStreaming => _stream is not null || _isReceivingForeignWal;
 
-    /// <summary>The LSN received since the postmaster started. Unknown before the first connection.</summary>
+    /// <summary>The LSN received since the postmaster started. Unknown until streaming is requested.</summary>
     public Lsn Received { get; private set; }
 
     /// <summary>The timeline of the walreceiver. Unknown while it is not streaming.</summary>
@@ -279,6 +279,8 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
             return;
         }
 
+        // The startup process sets the receive LSN when it requests streaming, before any connection exists.
+        Received = Lsn.Max(Received, new(Directory.Written.Value / SegmentSize * SegmentSize));
         var upstream = Server.Environment.Find(url);
         if (upstream is null || !World.Network.AreConnected(Server.Host.Name, upstream.Host.Name))
         {
@@ -345,7 +347,6 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
         Problem = "";
         _stream = new(upstreamInstance, instance, Directory.Written);
         upstreamInstance.Senders.Add(_stream, Directory.SlotName);
-        Received = Lsn.Max(Received, new(Directory.Written.Value / SegmentSize * SegmentSize));
         LatestEnd = upstreamInstance.SendLimit;
         Server.RaiseChanged();
         _stream.WakeUp(isUrgent: true);
