@@ -433,6 +433,11 @@ public abstract class PostgresContractTests
             await a.ChangeSlotsAsync(new SlotChange.AdvanceLogical("s", "postgres", committed));
 
             Assert.Equal(committed, (await a.ReadSlotAsync("s")).ConfirmedFlush);
+
+            // Unlike for a physical slot, neither an earlier target nor a missing slot is an error.
+            await a.ChangeSlotsAsync(new SlotChange.AdvanceLogical("s", "postgres", created.ConfirmedFlush));
+            await a.ChangeSlotsAsync(new SlotChange.AdvanceLogical("missing", "postgres", committed));
+            Assert.Equal(committed, (await a.ReadSlotAsync("s")).ConfirmedFlush);
         });
 
     [Fact]

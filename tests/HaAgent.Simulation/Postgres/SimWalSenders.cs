@@ -185,7 +185,9 @@ internal sealed class SimWalSenders(SimServerInstance instance)
             case SlotChange.Drop:
                 Directory.Slots.Remove(change.Name);
                 return null;
-            case SlotChange.Advance or SlotChange.AdvanceLogical when slot is null:
+            case SlotChange.AdvanceLogical when slot is null:
+                return null; // The agent's statement selects the slot by name, and finds no row.
+            case SlotChange.Advance when slot is null:
                 return "42704: there is no such slot";
             case SlotChange.Advance or SlotChange.AdvanceLogical when slot.ActiveStream is not null:
                 return "55006: the slot is active";
@@ -198,7 +200,7 @@ internal sealed class SimWalSenders(SimServerInstance instance)
                 slot.Restart = advance.To < limit ? advance.To : limit;
                 return null;
             case SlotChange.AdvanceLogical advance when advance.To < slot.Confirmed:
-                return $"22023: the minimum position is {slot.Confirmed}";
+                return null; // The agent's statement never moves the slot backward.
             case SlotChange.AdvanceLogical advance:
                 slot.Confirmed = slot.Restart =
                     advance.To < instance.Replayed || !instance.IsInRecovery ? advance.To : instance.Replayed;
