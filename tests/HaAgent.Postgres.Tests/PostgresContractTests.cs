@@ -438,6 +438,10 @@ public abstract class PostgresContractTests
             await a.ChangeSlotsAsync(new SlotChange.AdvanceLogical("s", "postgres", created.ConfirmedFlush));
             await a.ChangeSlotsAsync(new SlotChange.AdvanceLogical("missing", "postgres", committed));
             Assert.Equal(committed, (await a.ReadSlotAsync("s")).ConfirmedFlush);
+
+            await a.ChangeSlotsAsync(new SlotChange.AdvanceLogical("s", "postgres", BeyondEndOfWal));
+            var slot = await a.ReadSlotAsync("s");
+            Assert.InRange(slot.ConfirmedFlush.Value, committed.Value, (await a.QueryAsync()).Flushed.Value);
         });
 
     [Fact]

@@ -13,6 +13,9 @@ internal sealed class SimWalSenders(SimServerInstance instance)
 
     private SimDirectory Directory => instance.Server.Directory;
 
+    /// <summary>The LSN beyond which no slot can be advanced.</summary>
+    private Lsn AdvanceLimit => instance.IsInRecovery ? instance.Replayed : instance.SendLimit;
+
     /// <summary>Notifies all walsenders of new WAL.</summary>
     public void WakeUp(bool isUrgent = false)
     {
@@ -196,14 +199,12 @@ internal sealed class SimWalSenders(SimServerInstance instance)
             case SlotChange.Advance advance when advance.To < slot.Restart:
                 return $"22023: the minimum position is {slot.Restart}";
             case SlotChange.Advance advance:
-                var limit = instance.IsInRecovery ? instance.Replayed : instance.SendLimit;
-                slot.Restart = advance.To < limit ? advance.To : limit;
+                slot.Restart = Lsn.Min(advance.To, AdvanceLimit);
                 return null;
             case SlotChange.AdvanceLogical advance when advance.To < slot.Confirmed:
                 return null; // The agent's statement never moves the slot backward.
             case SlotChange.AdvanceLogical advance:
-                slot.Confirmed = slot.Restart =
-                    advance.To < instance.Replayed || !instance.IsInRecovery ? advance.To : instance.Replayed;
+                slot.Confirmed = slot.Restart = Lsn.Min(advance.To, AdvanceLimit);
                 return null;
             case SlotChange.CreatePhysical or SlotChange.CreateLogical:
                 return null; // The slot already exists.
