@@ -377,6 +377,22 @@ public abstract class PostgresContractTests
         });
 
     [Fact]
+    public Task LeavesDivergenceUndecided_WhenLeaderBelongsToAnotherCluster() =>
+        RunAsync(async () =>
+        {
+            var a = await StartPrimaryAsync();
+            var other = await OpenAsync("b");
+            AssertSucceeded(await other.Server.InitializeAsync(Cancellation));
+            await other.ReadDirectoryAsync();
+
+            var facts = await other.CompareWithAsync(a);
+
+            Assert.Equal((await a.ReadControlAsync()).SystemIdentifier, facts.LeaderSystemIdentifier);
+            Assert.Null(DivergenceDetector.HasDiverged(facts));
+            Assert.False(DivergenceDetector.HasTimelineCollision(facts, First));
+        });
+
+    [Fact]
     public Task CreatesAndDropsSlotsIdempotently_AndContinuesAfterFailedChange() =>
         RunAsync(async () =>
         {

@@ -61,34 +61,41 @@ internal sealed class SimTimelineReader(SimAdapterContext context, SimReadingCac
         var problem = await sql.RunRemoteAsync(
                 leader.ConnUrl,
                 QueryTimeout,
-                instance =>
-                {
-                    var leaderDirectory = instance.Server.Directory;
-                    var branch = leaderDirectory.Branch!;
-                    facts = instance.IsInRecovery
-                        ? facts with
-                        {
-                            LeaderInRecovery = true,
-                            Error = $"{leader.Name} is still in recovery",
-                        }
-                        : facts with
-                        {
-                            LeaderSystemIdentifier = leaderDirectory.SystemIdentifier,
-                            LeaderTimeline = branch.TimelineId,
-                            LeaderOldestLsn = leaderDirectory.OldestLsn,
-                            KnowsAbandonedTimeline =
-                                Directory.Branch is { } target
-                                && target.TimelineId > facts.Local.Timeline
-                                && target.TimelineId < branch.TimelineId
-                                && branch.BuildHistoryFile().All(line => line.ParentTimeline != target.TimelineId),
-                            LeaderHistory = branch.BuildHistoryFile(),
-                            IsSameTimeline = IsSameTimeline(facts.Local, leaderDirectory),
-                        };
-                },
+                instance => facts = AddLeaderFacts(facts, leader, instance),
                 cancellationToken
             )
             .ConfigureAwait(false);
         return problem is null ? facts : new() { Error = problem.Text };
+    }
+
+    private DivergenceFacts AddLeaderFacts(DivergenceFacts facts, Upstream leader, SimServerInstance instance)
+    {
+        if (instance.IsInRecovery)
+        {
+            return facts with { LeaderInRecovery = true, Error = $"{leader.Name} is still in recovery" };
+        }
+
+        var leaderDirectory = instance.Server.Directory;
+        facts = facts with { LeaderSystemIdentifier = leaderDirectory.SystemIdentifier };
+        var localIdentifier = (cache.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier;
+        if (localIdentifier is not null && localIdentifier != leaderDirectory.SystemIdentifier)
+        {
+            return facts with { Error = $"{leader.Name} belongs to another cluster" };
+        }
+
+        var branch = leaderDirectory.Branch!;
+        return facts with
+        {
+            LeaderTimeline = branch.TimelineId,
+            LeaderOldestLsn = leaderDirectory.OldestLsn,
+            KnowsAbandonedTimeline =
+                Directory.Branch is { } target
+                && target.TimelineId > facts.Local.Timeline
+                && target.TimelineId < branch.TimelineId
+                && branch.BuildHistoryFile().All(line => line.ParentTimeline != target.TimelineId),
+            LeaderHistory = branch.BuildHistoryFile(),
+            IsSameTimeline = IsSameTimeline(facts.Local, leaderDirectory),
+        };
     }
 
     /// <summary>
