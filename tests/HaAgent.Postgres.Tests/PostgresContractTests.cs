@@ -321,6 +321,7 @@ public abstract class PostgresContractTests
             Assert.True(DivergenceDetector.HasDiverged(facts));
             Assert.False(DivergenceDetector.HasTimelineCollision(facts, First));
             Assert.True(facts.Local.Lsn >= lost);
+            var leaderCheckpoint = (await b.ReadControlAsync()).Checkpoint;
 
             await a.AssertRewindAsync(RewindOutcome.Done, b);
 
@@ -328,6 +329,7 @@ public abstract class PostgresContractTests
             Assert.Equal(ControlState.InArchiveRecovery, directory.State);
             Assert.Equal((true, false), (directory.HasBackupLabel, directory.IsDamaged));
             Assert.Equal(Second, (await a.ReadControlAsync()).MinimumRecoveryEnd.Timeline);
+            Assert.Equal(leaderCheckpoint, directory.Checkpoint); // pg_rewind installs the leader's control file.
             Assert.False(DivergenceDetector.HasDiverged(await a.CompareWithAsync(b)));
             await a.StartAsStandbyAsync(b);
             await a.WaitUntilStreamingAsync(b, await b.CommitAsync());

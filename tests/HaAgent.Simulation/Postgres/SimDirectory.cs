@@ -37,6 +37,11 @@ internal sealed class SimDirectory
     public SimCheckpoint? Checkpoint { get; set; }
 
     /// <summary>
+    /// The checkpoint in the <c>backup_label</c> that pg_rewind has written, until recovery reads it; otherwise null.
+    /// </summary>
+    public SimCheckpoint? LabelCheckpoint { get; set; }
+
+    /// <summary>
     /// The minimum recovery point, which recovery must reach before the data is consistent. Null if there is none.
     /// </summary>
     public (WalBranch Branch, Lsn At)? MinimumRecoveryEnd { get; set; }
@@ -164,6 +169,7 @@ internal sealed class SimDirectory
         CopyId = other.CopyId;
         _state = other.State;
         Checkpoint = other.Checkpoint;
+        LabelCheckpoint = other.LabelCheckpoint;
         MinimumRecoveryEnd = other.MinimumRecoveryEnd;
         HasStandbySignal = other.HasStandbySignal;
         HasBackupLabel = other.HasBackupLabel;
@@ -188,6 +194,13 @@ internal sealed class SimDirectory
         }
     }
 
+    /// <summary>Writes the checkpoint of <c>backup_label</c> to pg_control, as the start of recovery does.</summary>
+    public void ReadBackupLabel()
+    {
+        Checkpoint = LabelCheckpoint ?? Checkpoint;
+        LabelCheckpoint = null;
+    }
+
     /// <summary>Makes a damaged record the end of the WAL, as a restart or a promotion does.</summary>
     public void DropDamagedWal()
     {
@@ -209,6 +222,7 @@ internal sealed class SimDirectory
         SystemIdentifier = CopyId = "";
         _state = ControlState.StartingUp;
         Checkpoint = null;
+        LabelCheckpoint = null;
         MinimumRecoveryEnd = null;
         DamagedAt = null;
         HasStandbySignal = HasBackupLabel = HasPromoteFile = IsPartiallyRewound = false;

@@ -17,6 +17,7 @@ internal static class SimPgRewind
         var tool = new SimTool(server, SingleUserProcessName, onExit);
         var directory = server.Directory;
         directory.HasStandbySignal = false;
+        directory.ReadBackupLabel();
         directory.State = ControlState.InCrashRecovery;
         server.World.Count("single-user recovery");
         tool.Process.After(server.Faults.NextCrashRecoveryTime(), () =>
@@ -184,8 +185,9 @@ internal static class SimPgRewind
             directory.DynamicConfig = sourceDirectory.DynamicConfig;
             directory.Written = directory.Flushed = copiedLsn;
             directory.MinimumRecoveryEnd = (sourceDirectory.Branch!, sourceDirectory.Flushed);
-            directory.Checkpoint = fork.Branch.FindLastCheckpoint(fork.At);
-            directory.OldestLsn = Lsn.Max(sourceDirectory.OldestLsn, directory.Checkpoint.Redo);
+            directory.Checkpoint = sourceDirectory.Checkpoint; // pg_rewind installs the source's control file.
+            directory.LabelCheckpoint = fork.Branch.FindLastCheckpoint(fork.At);
+            directory.OldestLsn = Lsn.Max(sourceDirectory.OldestLsn, directory.LabelCheckpoint.Redo);
             directory.HasBackupLabel = true;
             directory.Slots.Clear();
             directory.State = ControlState.InArchiveRecovery;

@@ -131,8 +131,11 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
         if (Directory.HasStandbySignal && WaitsForRestoreCommand)
         {
             instance.Schedule(HangCheckInterval, Recover);
+            return;
         }
-        else if (Directory.HasStandbySignal)
+
+        Directory.ReadBackupLabel();
+        if (Directory.HasStandbySignal)
         {
             Directory.State = ControlState.InArchiveRecovery;
             if (Directory.MinimumRecoveryEnd is not { } minimum || minimum.At < Directory.Checkpoint!.Redo)
