@@ -438,6 +438,47 @@ public abstract class PostgresContractTests
         });
 
     [Fact]
+    public Task RevertsPhysicalSlotToLastCheckpoint_AfterCrash() =>
+        RunAsync(async () =>
+        {
+            var a = await StartPrimaryAsync();
+            await a.ChangeSlotsAsync(new SlotChange.CreatePhysical("s"));
+            var saved = await a.CommitAsync();
+            await a.ChangeSlotsAsync(new SlotChange.Advance("s", saved));
+            await a.CheckpointAsync();
+            var unsaved = await a.CommitAsync();
+            await a.ChangeSlotsAsync(new SlotChange.Advance("s", unsaved));
+
+            await a.StopAsync(StopMode.Immediate);
+            await a.StartAsPrimaryAsync();
+
+            Assert.Equal(saved, (await a.ReadSlotAsync("s")).Restart);
+
+            await a.ChangeSlotsAsync(new SlotChange.Advance("s", unsaved));
+            await a.StopAsync();
+            await a.StartAsPrimaryAsync();
+
+            Assert.Equal(unsaved, (await a.ReadSlotAsync("s")).Restart);
+        });
+
+    [Fact]
+    public Task RevertsStandbysSlot_WhenShutdownSkipsRestartpoint() =>
+        RunAsync(async () =>
+        {
+            var (a, b) = await StartPairAsync();
+            await b.ChangeSlotsAsync(new SlotChange.CreatePhysical("s"));
+            var saved = (await b.ReadSlotAsync("s")).Restart;
+            await b.ChangeSlotsAsync(new SlotChange.Advance("s", BeyondEndOfWal));
+            Assert.True((await b.ReadSlotAsync("s")).Restart > saved);
+
+            // The standby has replayed no checkpoint since its base backup.
+            await b.StopAsync();
+            await b.StartAsStandbyAsync(a);
+
+            Assert.Equal(saved, (await b.ReadSlotAsync("s")).Restart);
+        });
+
+    [Fact]
     public Task AdvancesLogicalSlot_OnlyForwardAndUpToEndOfWal() =>
         RunAsync(async () =>
         {

@@ -158,6 +158,7 @@ internal sealed class SimServerInstance
         Directory.AdditionalRedo = ByteCount.Zero;
         Directory.MinimumRecoveryEnd = null;
         Server.Environment.Archive?.Archive(branch, record.End, isSegmentSwitched: false);
+        Senders.SaveSlots();
         Senders.Recycle(record.Redo);
         Senders.WakeUp();
         Server.RaiseChanged();
@@ -171,9 +172,15 @@ internal sealed class SimServerInstance
         }
 
         var last = branch.FindLastCheckpoint(Lsn.Max(Replayed, Directory.Checkpoint!.End));
-        Directory.Checkpoint = last.End >= Directory.Checkpoint.End ? last : Directory.Checkpoint;
         Receiver.UpdateMinimumRecoveryPoint();
-        Senders.Recycle(Directory.Checkpoint.Redo);
+        if (last.End <= Directory.Checkpoint.End)
+        {
+            return; // PostgreSQL skips the restartpoint unless it has replayed a newer checkpoint.
+        }
+
+        Directory.Checkpoint = last;
+        Senders.SaveSlots();
+        Senders.Recycle(last.Redo);
     }
 
     /// <summary>

@@ -18,6 +18,9 @@ internal sealed class SimSlot(string name, string? database = null, string? plug
 
     /// <summary><c>restart_lsn</c>. Unknown if the slot is invalidated.</summary>
     public Lsn Restart { get; set; }
+
+    /// <summary>The <c>restart_lsn</c> on disk, to which a physical slot returns when the server starts.</summary>
+    public Lsn SavedRestart { get; set; }
     public bool IsLost { get; set; }
 
     /// <summary>The replication connection that uses the slot, or null.</summary>
@@ -27,6 +30,7 @@ internal sealed class SimSlot(string name, string? database = null, string? plug
         new(Name, Database, Plugin)
         {
             Restart = Restart,
+            SavedRestart = SavedRestart,
             IsLost = IsLost,
             Confirmed = Confirmed,
         };

@@ -118,6 +118,7 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
             return;
         }
 
+        instance.Senders.RestoreSlots();
         Directory.DropDamagedWal();
         if (
             Directory is { HasStandbySignal: true, Branch.Parent: not null }

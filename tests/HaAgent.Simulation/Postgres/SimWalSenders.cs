@@ -158,6 +158,24 @@ internal sealed class SimWalSenders(SimServerInstance instance)
         Directory.OldestLsn = Lsn.Max(Directory.OldestLsn, new(oldestKept));
     }
 
+    /// <summary>Writes the positions of the slots to disk, which only a checkpoint or a restartpoint does.</summary>
+    public void SaveSlots()
+    {
+        foreach (var slot in Directory.Slots.Values)
+        {
+            slot.SavedRestart = slot.Restart;
+        }
+    }
+
+    /// <summary>Resets the physical slots to their positions on disk. Called at the start of recovery.</summary>
+    public void RestoreSlots()
+    {
+        foreach (var slot in Directory.Slots.Values.Where(slot => slot.IsPhysical && !slot.IsLost))
+        {
+            slot.Restart = slot.SavedRestart;
+        }
+    }
+
     /// <summary>Creates, drops or advances a replication slot.</summary>
     public ErrorMessage? ApplySlotChange(SlotChange change)
     {
@@ -165,10 +183,8 @@ internal sealed class SimWalSenders(SimServerInstance instance)
         switch (change)
         {
             case SlotChange.CreatePhysical when slot is null:
-                Directory.Slots.Add(
-                    change.Name,
-                    new(change.Name) { Restart = Lsn.Max(Directory.Checkpoint!.Redo, Directory.OldestLsn) }
-                );
+                var restart = Lsn.Max(Directory.Checkpoint!.Redo, Directory.OldestLsn);
+                Directory.Slots.Add(change.Name, new(change.Name) { Restart = restart, SavedRestart = restart });
                 return null;
             case SlotChange.CreateLogical when instance.IsInRecovery:
                 return "55000: logical decoding cannot be used while in recovery";
