@@ -84,6 +84,20 @@ public abstract class PostgresContractTests
         });
 
     [Fact]
+    public Task WaitsForAgentsSession_InSmartShutdown() =>
+        RunAsync(async () =>
+        {
+            var a = await StartPrimaryAsync();
+            await a.QueryAsync();
+
+            Assert.True(a.Server.Signal(StopMode.Smart));
+
+            Assert.Equal(ControlState.InProduction, (await a.ReadControlAsync()).State);
+            await a.StopAsync(StopMode.Fast);
+            Assert.Equal(ControlState.ShutDown, (await a.ReadControlAsync()).State);
+        });
+
+    [Fact]
     public Task EndsWalWithShutdownCheckpoint_AfterFastStop() =>
         RunAsync(async () =>
         {

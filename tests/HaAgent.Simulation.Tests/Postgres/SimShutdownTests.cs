@@ -86,6 +86,7 @@ public class SimShutdownTests
     {
         var cluster = SimPostgresFixture.CreateStreaming();
         var session = cluster.A.Connect("client")!;
+        cluster.GetAgentProcess(cluster.A).Kill(); // The agent's own session is a client too.
         cluster.A.Signal(StopMode.Smart, "test");
         cluster.RunFor(20);
         var acknowledged = false;

@@ -62,6 +62,9 @@ internal sealed class SimServerInstance
     /// <summary>True if client backends exist or can be started.</summary>
     public bool HasClients { get; set; }
 
+    /// <summary>The agent that has last opened a session for its status query. It keeps that session open.</summary>
+    public SimProcess? ConnectedAgent { get; set; }
+
     /// <summary>True while a primary recovers from the crash of one of its child processes.</summary>
     public bool IsRecoveringFromPanic { get; private set; }
 

@@ -84,7 +84,7 @@ internal sealed class SimShutdown(SimServerInstance instance)
     {
         if (Mode == StopMode.Smart)
         {
-            if (instance.Transactions.OpenSessions == 0)
+            if (instance.Transactions.OpenSessions == 0 && instance.ConnectedAgent is null or { IsDead: true })
             {
                 OnClientsExited();
             }

@@ -106,6 +106,7 @@ internal sealed class SimProbe(SimAdapterContext context)
                 return;
             }
 
+            instance.ConnectedAgent = AdapterContext.Agent;
             probe._connectedInstance = instance;
             probe._generation = instance.Transactions.Generation;
             instance.Backends.Deliver(Execute);
