@@ -92,6 +92,7 @@ public abstract class PostgresContractTests
 
             Assert.True(a.Server.Signal(StopMode.Smart));
 
+            await a.WaitForRemoteRoleAsync(a, RemoteServerState.Rejected);
             Assert.Equal(ControlState.InProduction, (await a.ReadControlAsync()).State);
             await a.StopAsync(StopMode.Fast);
             Assert.Equal(ControlState.ShutDown, (await a.ReadControlAsync()).State);

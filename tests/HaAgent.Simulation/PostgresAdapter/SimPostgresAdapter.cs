@@ -185,7 +185,12 @@ internal sealed class SimPostgresAdapter : IPostgresServer
                 CancellationToken.None
             )
             .ConfigureAwait(false);
-        return problem == SimSqlRunner.ConnectionRefused ? RemoteServerState.Stopped : state;
+        if (problem == SimSqlRunner.ConnectionRefused)
+        {
+            return RemoteServerState.Stopped;
+        }
+
+        return SimSqlRunner.IsServerError(problem) ? RemoteServerState.Rejected : state;
     }
 
     /// <remarks>Simulated nodes behave as with <c>haagent.diverged_wal.max_size: 0</c>.</remarks>

@@ -9,7 +9,15 @@ internal sealed class SimSqlRunner(SimAdapterContext context)
     /// <summary>The error when the host responds, but no server runs on it.</summary>
     public static readonly ErrorMessage ConnectionRefused = new("connection refused");
 
+    private static readonly ErrorMessage TooManyConnections = new("53300: too many connections");
+    private static readonly ErrorMessage NotAccepting = new("57P03: the database system is not accepting connections");
+    private static readonly ErrorMessage Terminated = new("57P01: terminating connection due to administrator command");
+
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>Returns whether the error is a response of a running server, and not a network error.</summary>
+    public static bool IsServerError(ErrorMessage? error) =>
+        error == TooManyConnections || error == NotAccepting || error == Terminated;
 
     /// <summary>Runs an operation on the local server.</summary>
     /// <param name="work">Runs in a backend, and calls its second argument when it has finished.</param>
@@ -47,7 +55,7 @@ internal sealed class SimSqlRunner(SimAdapterContext context)
 
         if (remote is { Instance: not null, Faults.DoRemoteQueriesFail: true })
         {
-            return "53300: too many connections";
+            return TooManyConnections;
         }
 
         return remote.Instance is not { } instance
@@ -110,7 +118,7 @@ internal sealed class SimSqlRunner(SimAdapterContext context)
                 }
                 else
                 {
-                    Complete("57P03: the database system is not accepting connections");
+                    Complete(NotAccepting);
                 }
             });
         }
@@ -119,7 +127,7 @@ internal sealed class SimSqlRunner(SimAdapterContext context)
         {
             if (generation != instance.Transactions.Generation || instance.Server.Directory.Branch is null)
             {
-                Complete("57P01: terminating connection due to administrator command");
+                Complete(Terminated);
             }
             else
             {
