@@ -407,6 +407,7 @@ public abstract class PostgresContractTests
             Assert.Equal((await a.ReadControlAsync()).SystemIdentifier, facts.LeaderSystemIdentifier);
             Assert.Null(DivergenceDetector.HasDiverged(facts));
             Assert.False(DivergenceDetector.HasTimelineCollision(facts, First));
+            Assert.Equal(RemoteServerState.Rejected, await other.QueryRemoteRoleAsync(a));
         });
 
     [Fact]

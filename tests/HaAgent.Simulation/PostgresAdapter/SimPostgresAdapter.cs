@@ -177,11 +177,17 @@ internal sealed class SimPostgresAdapter : IPostgresServer
 
     public async Task<RemoteServerState> QueryRemoteRoleAsync(string connUrl, TimeSpan timeout)
     {
+        var systemIdentifier = (Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier;
         var state = RemoteServerState.Unreachable;
         var problem = await _sql.RunRemoteAsync(
                 connUrl,
                 timeout,
-                instance => state = instance.IsInRecovery ? RemoteServerState.Standby : RemoteServerState.Primary,
+                instance =>
+                {
+                    var role = instance.IsInRecovery ? RemoteServerState.Standby : RemoteServerState.Primary;
+                    var isSameCluster = instance.Server.Directory.SystemIdentifier == systemIdentifier;
+                    state = isSameCluster ? role : RemoteServerState.Rejected;
+                },
                 CancellationToken.None
             )
             .ConfigureAwait(false);
