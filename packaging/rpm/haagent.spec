@@ -13,6 +13,7 @@ Requires: /usr/bin/kill
 Requires: /usr/bin/setsid
 Requires: coreutils
 Requires: grep
+Requires(pre): grep
 Recommends: libgssapi_krb5.so.2()(64bit)
 
 %description
@@ -23,6 +24,9 @@ same REST API, so both can share a cluster.
 
 %install
 cp -a @ROOT@/. %{buildroot}
+
+%pre
+@PREINST@
 
 %post
 # The services are neither enabled nor started, and are never restarted, because that would restart PostgreSQL.

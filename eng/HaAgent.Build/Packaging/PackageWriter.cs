@@ -108,6 +108,7 @@ internal sealed class PackageWriter(
         var spec = release
             .ReadTemplate($"rpm/{package}.spec")
             .Replace("@ROOT@", tree.Root)
+            .Replace("@PREINST@", release.ReadTemplate("deb/haagent/preinst").TrimEnd())
             .Replace("@GLIBC@", Sysroot.GlibcVersion)
             .Replace("@LICENSES@", string.Join(" AND ", licenses));
         var specFile = tree.Root + ".spec";
