@@ -1,5 +1,4 @@
 using HaAgent.Dcs.Caching;
-using HaAgent.Dcs.Records;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Dcs.Sessions;

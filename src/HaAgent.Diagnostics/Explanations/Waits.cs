@@ -58,7 +58,7 @@ internal static class Waits
         "A record has a format that this version does not know",
         "The record may forbid a promotion or a deletion",
         "Install the version of HaAgent that wrote it. If no member will run that version again, delete the record instead, and restart the agent if it is a file. Until then, only a manual failover changes the leader.",
-        commands => commands.List()
+        commands => commands.ShowVersions()
     );
 
     public static readonly WaitEnd.Operator ExcludedBySettings = new(

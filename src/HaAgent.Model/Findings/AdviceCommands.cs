@@ -88,6 +88,8 @@ public sealed class AdviceCommands(string scope, NodeName member)
 
     public string List() => Ctl("list");
 
+    public string ShowVersions() => Ctl("version");
+
     public string Resume() => Ctl("resume");
 
     public string Reload() => Ctl("reload", member.Value);

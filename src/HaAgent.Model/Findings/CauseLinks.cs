@@ -165,6 +165,7 @@ internal static class CauseLinks
         [CommitsBlocked] = [CommitsWaiting, PoolerFull],
         [NoSyncStandby] = [CommitsWaiting, NoFailoverCandidate],
         [WalSenderFrozen] = [NotStreaming],
+        [RecordTooNew] = [NotCandidate, NoFailoverCandidate, ElectionBlocked, NoPrimary],
         [NewerHistory] = [ServerDown, NotStreaming, NotCandidate, WalUnusable],
         [DataUnusable] = [ServerDown, NotStreaming, NotCandidate, WalUnusable, ServerError],
         [RepairFailing] = [ServerDown, NotCandidate],

@@ -34,7 +34,7 @@ internal static class AgentProblems
             yield return RecordTooNew.Critical(
                 view.Describe(NewerRecords.ToReason(record)),
                 Waits.NewerFormat.Advice,
-                commands.List()
+                commands.ShowVersions()
             );
         }
 

@@ -3,7 +3,6 @@ using HaAgent.Ctl.Tests.Doubles;
 using HaAgent.Model.Server;
 using HaAgent.Platform.FileSystem;
 using HaAgent.Testing;
-using static System.StringComparison;
 
 namespace HaAgent.Ctl.Tests.Commands;
 

@@ -31,7 +31,7 @@ public class NewerRecordTests : ClusterTestBase
         var replica = Cluster.Nodes.Single(node => node != leader);
         var tenure = await Cluster.ReadTenureStartAsync();
         await Cluster.Dcs.WriteAsync($"/service/{Cluster.Scope}/haagent/{name}", Newer);
-        await WaitForListedProblemAsync(replica, Problem);
+        await WaitForListedProblemAsync(replica, $"haagent/{name} {Problem}");
 
         // The leader renews its lease for longer than one ttl.
         await Cluster.WaitForCyclesAsync(12, LongTimeout);
@@ -52,7 +52,7 @@ public class NewerRecordTests : ClusterTestBase
         File.WriteAllText(file, Newer);
         replica.Start();
         await Cluster.WaitUntilStreamingAsync(replica, LongTimeout);
-        await WaitForListedProblemAsync(replica, Problem);
+        await WaitForListedProblemAsync(replica, $"{file} {Problem}");
 
         await AssertFailsOverOnlyManuallyAsync(leader, replica);
         await replica.StopAsync(LongTimeout);
