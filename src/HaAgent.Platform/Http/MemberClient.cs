@@ -161,7 +161,8 @@ public abstract class MemberClient(TimeProvider clock, TimeSpan connectTimeout, 
             return new StringContent(request.Json, Encoding.UTF8, "application/json");
         }
 
-        return request.Bytes is null ? null : new ByteArrayContent(request.Bytes);
+        // HttpClient would repeat a request without content if the member closed the connection without a response.
+        return request.Method == HttpMethod.Get ? null : new ByteArrayContent(request.Bytes ?? []);
     }
 
     private static (MemberFailure Failure, string Text) Classify(Exception exception)

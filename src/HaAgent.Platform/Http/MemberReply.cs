@@ -7,8 +7,6 @@ namespace HaAgent.Platform.Http;
 /// <param name="Text">The body, or the reason why no response arrived.</param>
 /// <param name="IsUnsent">
 /// Whether the request is known not to have been sent. After any other failure, the member may be executing it.
-/// For a request without a body, the value can be wrongly true: <see cref="HttpClient"/> retries such a request if the
-/// member closes the connection, and reports only the failure of the last attempt.
 /// </param>
 public sealed record MemberReply(int? Status, string Text, MemberFailure? Failure = null, bool IsUnsent = false)
 {

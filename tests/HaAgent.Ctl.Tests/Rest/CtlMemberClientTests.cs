@@ -26,6 +26,29 @@ public class CtlMemberClientTests
         Assert.Equal([header], member.Authorizations);
     }
 
+    [Theory]
+    [InlineData("POST")]
+    [InlineData("DELETE")]
+    public async Task ReportsRequestAsSent_WhenMemberExitsWithoutResponse(string method)
+    {
+        var token = TestContext.Current.CancellationToken;
+        using var listener = new System.Net.Sockets.TcpListener(System.Net.IPAddress.Loopback, 0);
+        listener.Start();
+        var member = new Member { Name = new NodeName("n0"), ApiUrl = $"http://{listener.LocalEndpoint}/patroni" };
+        using var api = new CtlMemberClient(new CtlOptions(), TimeProvider.System, token);
+
+        var reply = api.SendAsync(new HttpMethod(method), member, "restart", body: null, TimeSpan.FromMinutes(1));
+        using (var connection = await listener.AcceptTcpClientAsync(token))
+        {
+            using var request = new StreamReader(connection.GetStream());
+            while (await request.ReadLineAsync(token) is { Length: > 0 }) { }
+
+            listener.Stop();
+        }
+
+        Assert.Equal((null, false), ((await reply).Status, (await reply).IsUnsent));
+    }
+
     [Fact]
     public async Task TimesOut_WhenMemberNeverResponds()
     {
