@@ -99,8 +99,6 @@ create_certificate() {
   extract "$ca" tls.key >ca/tls.key
 
   if [[ -n $certificate ]]; then
-    # Helm would delete a Secret that an earlier version of the chart has rendered.
-    patch_certificate <<<'{"metadata": {"annotations": {"helm.sh/resource-policy": "keep"}}}'
     extract "$certificate" tls.crt >present.crt
     lacking=$(comm -23 <(tr , '\n' <<<"$1" | sort -u) \
       <(openssl x509 -in present.crt -noout -ext subjectAltName | grep -oP 'DNS:\K[^,]+' | sort -u))
