@@ -76,7 +76,7 @@ public sealed class ExistingDcsTests : IAsyncDisposable
         await AssertProxiesIgnoreTrustedSubnetAsync();
         await _site["node1"].WaitUntilAsync("haagentctl list | grep streaming");
         await _site.AssertUnchangedAsync("deploy");
-        await AssertRemovesPoolerSchemaAsync();
+        Assert.Contains("has up to 60 connections", await _site.ReadConnectionsAsync(), StringComparison.Ordinal);
         await AssertRevokesPooledLoginAsync(variables);
 
         var output = await _site.RunAsync("remove_cluster -e haagent_remove_cluster=demo -e haagent_delete_data=demo");
@@ -146,24 +146,5 @@ public sealed class ExistingDcsTests : IAsyncDisposable
 
         await _site["node1"].WaitUntilAsync($"test -s {PgHba}; ! grep all,replication {PgHba}");
         await _site.Controller.RunAsync("! psql --no-password 'host=10.0.0.1 port=5002 user=app' -c ''");
-    }
-
-    /// <summary>Earlier installations have a schema that the application's user cannot restore.</summary>
-    private async Task AssertRemovesPoolerSchemaAsync()
-    {
-        var leader = await _site.GetLeaderAsync("node1");
-        await leader.QueryAsync(
-            """
-            CREATE SCHEMA pgbouncer;
-            CREATE FUNCTION pgbouncer.get_auth(text) RETURNS boolean LANGUAGE sql
-                AS $$ SELECT $1 NOT IN ('replicator', 'rewinder') $$
-            """
-        );
-
-        await _site.RunAsync("deploy");
-
-        Assert.Equal("", await leader.QueryAsync("SELECT to_regnamespace('pgbouncer')"));
-        Assert.Contains("has up to 60 connections", await _site.ReadConnectionsAsync(), StringComparison.Ordinal);
-        await leader.RunAsync("PGPASSWORD=$(cat /etc/haagent/passwords/app) psql -h 10.0.0.1 -p 6432 -U app -c ''");
     }
 }

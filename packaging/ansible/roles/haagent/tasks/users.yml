@@ -7,7 +7,7 @@
         cmd: "{{ _haagent_psql }}"
         stdin: "{{ lookup('ansible.builtin.template', 'users.sql.j2') }}"
       register: _haagent_sql
-      changed_when: _haagent_sql.stdout is search('CREATE|ALTER|DROP|GRANT|REVOKE')
+      changed_when: _haagent_sql.stdout is search('CREATE|ALTER|GRANT|REVOKE')
       failed_when: false
       check_mode: false
       no_log: true
