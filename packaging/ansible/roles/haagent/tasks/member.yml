@@ -106,19 +106,9 @@
     loop_var: _haagent_turn
   when: hostvars[_haagent_turn]._haagent_needs_restart
 
-- name: Enlarge the pools for a raised max_connections, and remove the old users of the console
+- name: Enlarge the pools for a raised max_connections
   ansible.builtin.include_tasks: pgbouncer_settings.yml
-  vars:
-    _haagent_kept_console_users: []
-  when:
-    - haagent_pgbouncer | bool
-    - _haagent_running_limit | int < _haagent_max_connections | int or _haagent_old_console_users | length > 0
-
-- name: Delete the old passwords of the console
-  ansible.builtin.file:
-    path: /etc/haagent/passwords/{{ item }}
-    state: absent
-  loop: "{{ _haagent_old_console_users }}"
+  when: haagent_pgbouncer | bool and _haagent_running_limit | int < _haagent_max_connections | int
 
 # The copy no longer needs the credentials of its source.
 - name: Forget the repository of the source cluster

@@ -33,21 +33,8 @@
         mode: "0640"
       notify: Reload PgBouncer
 
-# A running pooler needs the privileges before it loads auth_query. psql exits with 2 if the server is down.
-- name: Let the running poolers read the verifiers
-  ansible.builtin.command:
-    cmd: "{{ _haagent_psql }}"
-    stdin: "{{ lookup('ansible.builtin.template', 'pooler_login.sql.j2') }}"
-  register: _haagent_granted
-  changed_when: _haagent_granted.stdout is search('CREATE|GRANT|REVOKE')
-  failed_when: _haagent_granted.rc not in [0, 2]
-  check_mode: false
-  when: _haagent_old_console_users | length > 0
-
 - name: Write the settings of PgBouncer
   ansible.builtin.import_tasks: pgbouncer_settings.yml
-  vars:
-    _haagent_kept_console_users: "{{ _haagent_old_console_users }}"
 
 - name: Enable PgBouncer
   ansible.builtin.systemd:

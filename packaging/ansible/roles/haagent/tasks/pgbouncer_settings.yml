@@ -34,12 +34,7 @@
       {% for name in _haagent_console_users %}
       "{{ name }}" ""
       {% endfor %}
-      {% for name in _haagent_kept_console_users %}
-      "{{ name }}" "{{ _haagent_info.passwords[name] | haagent.cluster.scram_verifier(_haagent_secrets.salt) }}"
-      {% endfor %}
     dest: /etc/pgbouncer/userlist.txt
     owner: postgres
     mode: "0600"
-  no_log: true
-  diff: false
   notify: Reload PgBouncer

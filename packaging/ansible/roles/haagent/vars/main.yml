@@ -138,8 +138,6 @@ _haagent_own_users: [postgres, replicator, rewinder, operator]
 _haagent_passwords: "{{ _haagent_secrets.passwords }}"
 # The agents log in to PgBouncer's console with the certificates of their poolers.
 _haagent_console_users: "{{ _haagent_members | sort | map('regex_replace', '^', 'pooler-') | list }}"
-# Earlier installations have a user with a password, which must stay until all agents use their certificates.
-_haagent_old_console_users: "{{ _haagent_info.passwords | select('match', 'pgbouncer_admin') | sort }}"
 _haagent_generated_users: "{{ haagent_users | rejectattr('password', 'defined') | map(attribute='name') | list }}"
 _haagent_ca_paths:
   certificate: "{{ haagent_ca_certificate and [_haagent_inventory_dir, haagent_ca_certificate | expanduser] | path_join }}"
