@@ -42,14 +42,6 @@
     mode: "0600"
   when: "'haagent' not in _haagent_host.active"
 
-# The installed package can be older than the collection, because only upgrade_agent replaces it.
-- name: Find out whether the agent can push to HAProxy's direct port
-  ansible.builtin.command: haagentctl haproxy-config --help
-  register: _haagent_haproxy_help
-  changed_when: false
-  check_mode: false
-  when: haagent_haproxy | bool and haagent_pgbouncer | bool
-
 - name: Configure the agent
   ansible.builtin.template:
     src: haagent.yml.j2
