@@ -54,7 +54,7 @@ internal sealed record TestSuite(string Project)
     {
         // The directory of the earlier build is named after a commit, and a new commit must not discard the results.
         var settings = Environment
-            .Remove(EarlierBuild.Variable)
+            .RemoveRange([EarlierBuild.Variable, EarlierBuild.ReleaseVariable])
             .Where(pair => pair.Key.StartsWith("HAAGENT", StringComparison.Ordinal));
         var inheritedDcs = System.Environment.GetEnvironmentVariable(Suites.DcsVariable);
         return string.Join(' ', [.. Arguments, .. settings.Select(pair => $"{pair}").Order(), inheritedDcs]);
@@ -73,9 +73,12 @@ internal sealed record TestSuite(string Project)
     /// Returns whether the full name of a test may contain this text, which can have the wildcard <c>*</c>. Only the
     /// sources are searched, so that a project without such a test need not be compiled.
     /// </summary>
-    public bool MayHaveTest(string name)
+    public bool MayHaveTest(string name) => MayHaveTest(Paths.GetSourceFiles(Directory), name);
+
+    /// <summary>Like <see cref="MayHaveTest(string)"/>, but for the tests in these source files.</summary>
+    public static bool MayHaveTest(IEnumerable<string> files, string name)
     {
-        var sources = Paths.GetSourceFiles(Directory).Select(File.ReadAllText).ToList();
+        var sources = files.Select(File.ReadAllText).ToList();
         return name.Split('.', '+', '*')
             .All(part => sources.Exists(source => source.Contains(part, StringComparison.OrdinalIgnoreCase)));
     }

@@ -66,7 +66,8 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
         await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
         PackageFormat[] formats = [PackageFormat.Deb, PackageFormat.Ansible];
         await new Packager(cancellation).WriteAsync([TargetArchitecture.Amd64], formats);
-        return await BuildAndRunAsync([Suites.Ansible], selection);
+        var earlier = await PrepareUpgradeAsync("Ansible/AnsibleUpgradeTests.cs", selection);
+        return await BuildAndRunAsync([Suites.Ansible.WithVariable(EarlierBuild.ReleaseVariable, earlier)], selection);
     }
 
     public async Task<int> KubernetesAsync(TestSelection selection)
@@ -131,6 +132,15 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
             [.. Suites.UnitTests.Select(suite => suite.WithVariable("HAAGENT_GENERATE", "1"))],
             new TestSelection(["IsUpToDate"], Repetitions: 1)
         );
+
+    /// <summary>Returns the directory of the earlier release, or an empty string if no test needs it.</summary>
+    /// <param name="testFile">The source file of the upgrade tests, relative to the end-to-end project.</param>
+    private async Task<string> PrepareUpgradeAsync(string testFile, TestSelection selection)
+    {
+        string[] files = [Path.Join(Paths.Root, Suites.EndToEnd.Directory, testFile)];
+        var isSelected = selection.Names.Count == 0 || selection.Names.Any(name => TestSuite.MayHaveTest(files, name));
+        return isSelected ? await EarlierBuild.GetReleaseAsync(cancellation) : "";
+    }
 
     private async Task TestWithPostgresAsync(int major)
     {

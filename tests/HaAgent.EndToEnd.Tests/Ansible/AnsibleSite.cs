@@ -49,12 +49,13 @@ internal sealed partial class AnsibleSite : IAsyncDisposable
     public Task<string> ReadConnectionsAsync() => Controller.RunAsync("cat ~/demo-connections.txt");
 
     /// <summary>Boots the hosts, and installs Ansible and the collection on the controller.</summary>
-    public async Task StartAsync(string suite, int hostCount)
+    /// <param name="packages">The directory of that collection. The default is that of the current build.</param>
+    public async Task StartAsync(string suite, int hostCount, string? packages = null)
     {
         var shared = Directory.CreateDirectory(_directory.GetFilePath("shared")).FullName;
         var image = new HostImage(
             ["bash", "-ec", MountOverlay, await DebianRoots.GetSshHostAsync(suite)],
-            [$"--bind={shared}:/mnt/backup", $"--bind-ro={BuiltPackages.Directory}:/packages"]
+            [$"--bind={shared}:/mnt/backup", $"--bind-ro={packages ?? BuiltPackages.Directory}:/packages"]
         );
         string[] names = ["control", .. Enumerable.Range(1, hostCount).Select(number => $"node{number}")];
         _network = await TestNetwork.CreateAsync(names);

@@ -1,6 +1,6 @@
 namespace HaAgent.EndToEnd.Tests.Ansible;
 
-/// <summary>The cluster of docs/start/tutorial.md, two spare hosts, and clients that write through PgBouncer.</summary>
+/// <summary>The cluster of docs/start/tutorial.md, spare hosts, and clients that write through PgBouncer.</summary>
 public sealed class TutorialDeployment : IAsyncDisposable
 {
     /// <summary>The cluster begins with an older version from a mirror, so that it can be upgraded.</summary>
@@ -21,6 +21,11 @@ public sealed class TutorialDeployment : IAsyncDisposable
 
     internal AnsibleSite Site { get; } = new();
 
+    /// <summary>The directory of the collection that creates the cluster. Null selects the current build.</summary>
+    internal string? Packages { get; init; }
+
+    internal int SpareHosts { get; init; } = 2;
+
     /// <summary>The inventory of the cluster, including the lasting changes that tests have made.</summary>
     internal string Inventory { get; set; } = "";
 
@@ -38,7 +43,7 @@ public sealed class TutorialDeployment : IAsyncDisposable
     private async Task DeployAsync()
     {
         Inventory = AnsibleSite.ReadTutorialBlock("yaml") + FurtherVariables;
-        await Site.StartAsync(AnsibleSite.Debian13, hostCount: 5);
+        await Site.StartAsync(AnsibleSite.Debian13, hostCount: 3 + SpareHosts, Packages);
         await Site.CreateAdministratorsAsync();
         await Site.WriteInventoryAsync(Inventory);
         await File.WriteAllTextAsync(
