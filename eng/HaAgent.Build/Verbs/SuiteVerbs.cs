@@ -76,10 +76,11 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
         var rclone = await CondaForge.GetRcloneAsync(cancellation);
         var path = $"{kubernetes}:{rclone}:{Environment.GetEnvironmentVariable("PATH")}";
         await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
-        return await BuildAndRunAsync(
-            [.. Suites.Kubernetes.Select(suite => suite.WithVariable("PATH", path))],
-            selection
+        var earlier = await PrepareUpgradeAsync("Kubernetes/HelmUpgradeTests.cs", selection);
+        var suites = Suites.Kubernetes.Select(suite =>
+            suite.WithVariable("PATH", path).WithVariable(EarlierBuild.ReleaseVariable, earlier)
         );
+        return await BuildAndRunAsync([.. suites], selection);
     }
 
     public async Task<int> SoakAsync(TestSuite suite)

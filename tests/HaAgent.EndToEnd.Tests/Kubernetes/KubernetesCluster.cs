@@ -57,7 +57,7 @@ public sealed class KubernetesCluster : IAsyncDisposable, ICollectionFixture<Kub
         var patroni = Path.GetDirectoryName((await PatroniInstallation.GetAsync(PatroniRelease.Newest)).Agent)!;
         var built = await CommandRunner.RunAsync(
             GetScript("images.sh"),
-            [images, await DebianRoots.GetMinimalAsync(), patroni],
+            [images, await DebianRoots.GetMinimalAsync(), patroni, EarlierRelease.Root ?? ""],
             Timeout
         );
         built.EnsureSuccess();

@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
-# Usage: images.sh DIRECTORY DEBIAN_ROOT PATRONI_ROOT
+# Usage: images.sh DIRECTORY DEBIAN_ROOT PATRONI_ROOT [EARLIER_RELEASE]
 #
 # Builds the project's image from the programs in artifacts/publish, and the image of a Pod's sandbox. The archives are
 # DIRECTORY/haagent.tar, DIRECTORY/upgrade.tar with two versions of PostgreSQL, and DIRECTORY/pause.tar. The base image
 # also has Patroni, which runs instead of HaAgent in each Pod whose name matches the variable PODS_WITH_PATRONI.
+# If EARLIER_RELEASE names the build context of an earlier release, its image becomes DIRECTORY/earlier.tar.
 set -euo pipefail
 
-readonly directory=$1 debian=$2 patroni=$3
+readonly directory=$1 debian=$2 patroni=$3 earlier=${4:-}
 repository=$(realpath "$(dirname "$0")/../../..")
 base=localhost/base-$(sha256sum <"$0" | cut -c1-8)
 export BUILDAH_ISOLATION=chroot
@@ -57,7 +58,7 @@ END
 
 mkdir -p "$directory"
 cd "$directory"
-rm -f haagent.tar upgrade.tar pause.tar
+rm -f earlier.tar haagent.tar upgrade.tar pause.tar
 buildah inspect --type image "$base" &>/dev/null || build_base
 build_pause
 buildah build --layers --build-arg "BASE=$base" --file "$repository/packaging/container/Containerfile" \
@@ -66,4 +67,9 @@ buildah push haagent docker-archive:haagent.tar:localhost/haagent:test
 buildah build --layers --build-arg "BASE=$base" --build-arg "POSTGRESQL_VERSIONS=$versions" \
   --file "$repository/packaging/container/Containerfile" --tag upgrade "$repository"
 buildah push upgrade docker-archive:upgrade.tar:localhost/haagent:upgrade
+if [[ -n $earlier ]]; then
+  buildah build --layers --build-arg "BASE=$base" --file "$earlier/packaging/container/Containerfile" \
+    --tag earlier "$earlier"
+  buildah push earlier docker-archive:earlier.tar:localhost/haagent:earlier
+fi
 buildah rmi --prune
