@@ -91,7 +91,7 @@ internal static class Suites
     /// <summary>The Ansible collection in <c>artifacts/packages</c>. Each test boots several hosts.</summary>
     public static TestSuite Ansible { get; } =
         WithPackages(NativeEndToEnd)
-            .WithArguments("-namespace", $"{EndToEnd.Project}.Ansible", "-explicit", "on", "-parallel", "none");
+            .WithArguments("-namespace", $"{EndToEnd.Project}.Ansible", "-explicit", "on", "-parallelMode", "none");
 
     /// <summary>The backend on a real API server, and the Helm chart on a cluster with three nodes.</summary>
     public static IReadOnlyList<TestSuite> Kubernetes { get; } =

@@ -159,7 +159,7 @@ internal sealed class TestRunner(TestSummary summary, SavedResults saved, Cancel
     }
 
     private static Invocation CreateInvocation(TestSuite suite, string report, string results) =>
-        new(suite.Executable, ["-noLogo", "-noColor", "-xml", report, .. suite.Arguments])
+        new(suite.Executable, ["-noLogo", "-noColor", "-result-xml", report, .. suite.Arguments])
         {
             Environment = RuntimeSettings.SetItems(suite.Environment).Add("HAAGENT_TEST_LOGS", results),
             LogFile = Path.Join(results, "output.log"),
