@@ -25,10 +25,20 @@ public abstract class OperationsTestBase : ClusterTestBase, IAsyncLifetime
     }
 
     /// <summary>Starts a cluster and returns its leader. Skips an upgrade test if its programs are missing.</summary>
-    protected async Task<TestNode> StartAsync(ClusterOptions cluster, OperationsOptions options)
+    /// <param name="prepare">Is called for each node before any agent starts.</param>
+    protected async Task<TestNode> StartAsync(
+        ClusterOptions cluster,
+        OperationsOptions options,
+        Action<TestNode>? prepare = null
+    )
     {
         Assert.SkipWhen(options.CanUpgrade && UpgradeTarget.Find() is null, UpgradeTarget.Requirements);
         _fixture = new OperationsFixture(await PrepareAsync(cluster), options);
+        foreach (var node in Cluster.Nodes)
+        {
+            prepare?.Invoke(node);
+        }
+
         return await _fixture.StartAsync();
     }
 

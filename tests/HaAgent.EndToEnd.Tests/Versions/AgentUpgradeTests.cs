@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Operations;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
@@ -7,9 +8,10 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.Versions;
 
 /// <summary>Checks the promises of docs/reference/versions.md with the executables of an earlier build.</summary>
-public class AgentUpgradeTests : ClusterTestBase
+public class AgentUpgradeTests : OperationsTestBase
 {
     private const string Slot = "archive";
+    private const string LogicalSlot = "reports";
 
     private static ClusterOptions Options =>
         new()
@@ -23,6 +25,7 @@ public class AgentUpgradeTests : ClusterTestBase
                 ["synchronous_mode"] = true,
                 ["synchronous_mode_strict"] = true,
                 ["failsafe_mode"] = true,
+                ["postgresql"] = Json("""{"parameters":{"wal_level":"logical"}}"""),
                 ["slots"] = new JsonObject { [Slot] = new JsonObject { ["type"] = "physical" } },
             },
         };
@@ -37,6 +40,7 @@ public class AgentUpgradeTests : ClusterTestBase
         Assert.NotEqual(earlier.Version, current.Version);
 
         var leader = await StartClusterAsync(earlier);
+        var stored = await DescribeStoredStateAsync(earlier);
         var standby = (await WaitForSyncStandbysAsync(1))[0];
         var drained = Cluster.Nodes.Single(node => node != leader && node != standby);
         await using var writer = Cluster.StartWriter(TimeSpan.FromMilliseconds(20));
@@ -48,11 +52,16 @@ public class AgentUpgradeTests : ClusterTestBase
         await SwitchOverAsync(earlier, leader, writer);
         upgradeGaps.Add(await ReplaceAgentAsync(drained, current, writer));
         upgradeGaps.Add(await ReplaceAgentAsync(leader, current, writer));
-        await AssertStateKeptAndUndrainAsync(current, drained);
+        await AssertStateKeptAndUndrainAsync(current, drained, stored);
+        await RunCtlAsync(current, "backup", "create", "--type", "incr", "--force");
+        Assert.Contains(FindFiles("pg_control"), IsOldData);
+        await RunCtlAsync(current, "restore", "--discard-old", "--force");
+        Assert.DoesNotContain(FindFiles("pg_control"), IsOldData);
 
         // The current version writes all records again, so that the earlier one has to read them.
         await RunCtlAsync(current, "drain", drained.Name, "--drain-time", "0", "--force");
         await SwitchOverAsync(current, standby, writer);
+        stored = await DescribeStoredStateAsync(current);
         (leader, standby) = (standby, leader);
         TimeSpan[] returnGaps =
         [
@@ -61,7 +70,7 @@ public class AgentUpgradeTests : ClusterTestBase
             await ReplaceAgentAsync(drained, earlier, writer),
         ];
         await SwitchOverAsync(earlier, standby, writer);
-        await AssertStateKeptAndUndrainAsync(earlier, drained);
+        await AssertStateKeptAndUndrainAsync(earlier, drained, stored);
 
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);
         await AssertNoSplitBrainAsync();
@@ -116,17 +125,45 @@ public class AgentUpgradeTests : ClusterTestBase
     private static async Task<HashSet<string>> ReadEventIdsAsync(TestNode node) =>
         [.. (await node.Rest.GetAsync("/events")).Json["events"]!.AsArray().Select(entry => $"{entry!["id"]}")];
 
+    private static bool IsOldData(string path) => path.Contains(".haagent-work/", StringComparison.Ordinal);
+
+    /// <summary>Starts a cluster that has a backup, a finished restore with its old data, and two slots.</summary>
     private async Task<TestNode> StartClusterAsync(Executables build)
     {
-        await PrepareAsync(Options);
-        foreach (var node in Cluster.Nodes)
-        {
-            Install(node, build);
-        }
-
-        await Cluster.StartAgentsAsync();
+        var leader = await StartAsync(Options, new() { UseSynchronousMode = true }, node => Install(node, build));
         await Task.WhenAll(Cluster.Nodes.Select(node => WaitUntilRunningAsync(node, build)));
-        return await Cluster.WaitForLeaderAsync(LongTimeout);
+        await leader.QueryAsync("CREATE TABLE t AS SELECT 1 AS n");
+        await RunCtlAsync(build, "backup", "create", "--force");
+        await leader.QueryAsync("SELECT pg_create_restore_point('one')::text; INSERT INTO t VALUES (2)");
+        await RunCtlAsync(build, "restore", "--to-name", "one", "--force");
+        leader = await Fixture.WaitUntilHealthyAsync();
+
+        var definition = $"slots.{LogicalSlot}={{type: logical, database: postgres, plugin: test_decoding}}";
+        await RunCtlAsync(build, "edit-config", "--set", definition, "--force");
+        await Eventually.HoldsAsync("each replica has a usable copy of the logical slot", LongTimeout * 2, async () =>
+        {
+            await leader.QueryAsync("CHECKPOINT");
+            var replicas = Cluster.Nodes.Where(node => node != leader);
+            var keys = await Task.WhenAll(replicas.Select(node => Cluster.ReadDcsKeyAsync($"members/{node.Name}")));
+            return keys.All(key =>
+                $"{JsonNode.Parse(key?.Value ?? "{}")!["haagent"]?["logical_slots"]}".Contains(
+                    LogicalSlot,
+                    StringComparison.Ordinal
+                )
+            );
+        });
+        await leader.QueryAsync("INSERT INTO t VALUES (3)");
+        return await Fixture.WaitUntilHealthyAsync();
+    }
+
+    /// <summary>Returns each leader change and each backup, as a build shows it.</summary>
+    private async Task<HashSet<string>> DescribeStoredStateAsync(Executables ctl)
+    {
+        var history = JsonNode.Parse(await RunCtlAsync(ctl, "history", "--format", "json"))!.AsArray();
+        var backups = JsonNode.Parse(await RunCtlAsync(ctl, "backup", "list", "--format", "json"))!.AsArray();
+        Assert.NotEmpty(history);
+        Assert.NotEmpty(backups);
+        return [.. history.Concat(backups).Select(entry => entry!.ToJsonString())];
     }
 
     /// <summary>Restarts an agent in place with another build, and returns the longest gap between commits.</summary>
@@ -171,8 +208,13 @@ public class AgentUpgradeTests : ClusterTestBase
         await writer.WaitForRowsAsync(20, LongTimeout);
     }
 
-    private async Task AssertStateKeptAndUndrainAsync(Executables ctl, TestNode drained)
+    private async Task AssertStateKeptAndUndrainAsync(Executables ctl, TestNode drained, HashSet<string> stored)
     {
+        Assert.Superset(stored, await DescribeStoredStateAsync(ctl));
+        var leader = await Cluster.WaitForLeaderAsync(LongTimeout);
+        var changes =
+            $"SELECT data FROM pg_logical_slot_peek_changes('{LogicalSlot}', NULL, NULL) WHERE data LIKE '%public.t:%'";
+        Assert.Equal("table public.t: INSERT: n[integer]:3", await leader.QueryAsync(changes));
         foreach (var node in Cluster.Nodes)
         {
             var query = $"SELECT count(*) FROM pg_replication_slots WHERE slot_name = '{Slot}'";
@@ -185,12 +227,13 @@ public class AgentUpgradeTests : ClusterTestBase
         await Eventually.HoldsAsync($"{drained.Name} serves reads again", LongTimeout, async () =>
             await drained.Rest.CheckHealthAsync("/replica") == 200
         );
+        await AssertEverywhereAsync("SELECT string_agg(n::text, ',' ORDER BY n) FROM t", "1,3");
     }
 
     private async Task<string> RunCtlAsync(Executables build, params string[] arguments)
     {
         string[] commandLine = [build.Ctl, "-c", Cluster.Nodes[0].ConfigurationFile, .. arguments];
-        return (await CommandRunner.RunAsync("setsid", commandLine, LongTimeout)).EnsureSuccess().Out;
+        return (await CommandRunner.RunAsync("setsid", commandLine, Fixture.Ctl.Timeout)).EnsureSuccess().Out;
     }
 
     private sealed record Executables(string Agent, string Ctl, string Version);
