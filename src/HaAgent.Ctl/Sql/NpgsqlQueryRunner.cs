@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
+using HaAgent.Model.Formats;
 using Npgsql;
 
 namespace HaAgent.Ctl.Sql;
@@ -103,7 +104,7 @@ internal sealed class NpgsqlQueryRunner(Func<string, string?> getVariable) : IQu
     private static string GetMessage(Exception exception) =>
         exception is PostgresException server
             ? $"{server.InvariantSeverity}:  {server.MessageText}"
-            : exception.GetBaseException().Message;
+            : TlsErrorText.Describe(exception);
 
     private static async Task<bool> IsInRecoveryAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
     {

@@ -33,7 +33,11 @@ internal static class GrpcFailure
         var cause = FindCause(e);
         if (TlsErrorText.TryDescribe(cause) is { } tlsError)
         {
-            return GrpcStatus.TransportError($"TLS failed: {tlsError}") with { IsTlsFailure = true };
+            var isClientRejected =
+                tlsError.Contains("TLS alert", StringComparison.Ordinal)
+                && tlsError.Contains("certificate", StringComparison.Ordinal);
+            var hint = isClientRejected ? " (check cert and key)" : "";
+            return GrpcStatus.TransportError($"TLS failed: {tlsError}{hint}") with { IsTlsFailure = true };
         }
 
         return cause switch
