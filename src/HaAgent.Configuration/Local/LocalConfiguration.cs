@@ -52,7 +52,9 @@ public sealed record LocalConfiguration
     /// </summary>
     public string Namespace => "/" + MemberSchema.Namespace.ReadOrDefault(Root).Trim('/');
 
-    /// <summary>Returns the namespace and scope, as in <c>/service/demo/</c>, by which state files name a cluster.</summary>
+    /// <summary>
+    /// Returns the namespace and scope, as in <c>/service/demo/</c>, by which state files name a cluster.
+    /// </summary>
     public static string GetClusterPrefix(JsonObject root, string scope) =>
         $"/{MemberSchema.Namespace.ReadOrDefault(root).Trim('/')}".TrimEnd('/') + $"/{scope.Trim('/')}/";
 

@@ -5,8 +5,8 @@ namespace HaAgent.Core.Node;
 
 /// <summary>Finds the DCS keys and the local files that a later version has written.</summary>
 /// <remarks>
-/// Any of them may forbid a promotion or a deletion, so this node does neither automatically. A leader keeps its lock
-/// and restarts its own server, because no other member can have led in the meantime.
+/// Any of them may forbid a promotion or a deletion, so this node neither wins an election nor repairs its data unless
+/// an operator asks for that. A node that holds the lock continues, because no other member has led since it got it.
 /// </remarks>
 internal static class NewerRecords
 {

@@ -354,7 +354,7 @@ public static class ReasonText
                 $"the local history on timeline {facts.LocalTimeline} may be newer than the leader's, so it is neither rewound nor removed",
             StandbyConfigLost =>
                 "refusing to become primary: this was a standby cluster before a rollback of the DCS, so its source may still accept writes",
-            RecordTooNew => $"{facts.Text}, so this member is not promoted, rewound or reinitialized automatically",
+            RecordTooNew => $"{facts.Text}, so this member is not elected, rewound or reinitialized automatically",
             ReclaimingLock => "reclaiming the leader lock after a rollback of the DCS",
             ReplacingRolledBackConfig => "replacing the older dynamic configuration that the DCS was rolled back to",
             RequestFromRollback => $"clearing a {facts.Text} request that a rollback of the DCS brought back",

@@ -14,7 +14,9 @@ namespace HaAgent.Ctl.Recovery;
 internal static class SurvivorRecord
 {
     /// <summary>Reads the record. If this cluster has no usable one, warns and returns an empty record.</summary>
-    /// <exception cref="CtlException">This host has no data, the user may not read it, or the record is too new.</exception>
+    /// <exception cref="CtlException">
+    /// This host has no data, the user may not read it, or the record is too new.
+    /// </exception>
     public static NodeRecord Read(CtlContext context)
     {
         var configuration = context.Settings.Configuration;
@@ -70,8 +72,8 @@ internal static class SurvivorRecord
         try
         {
             return paths.Where(File.Exists).MaxBy(File.GetLastWriteTimeUtc) is { } path
-                ? (path, File.ReadAllText(path))
-                : (paths[0], DirectoryAttribute.Read(dataDirectory, Name));
+                ? (SidecarPaths.Describe(path, dataDirectory, Name), File.ReadAllText(path))
+                : (SidecarPaths.Describe(paths[0], dataDirectory, Name), DirectoryAttribute.Read(dataDirectory, Name));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

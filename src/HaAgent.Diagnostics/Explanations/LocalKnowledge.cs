@@ -37,6 +37,7 @@ public sealed record LocalKnowledge(
     private static readonly Rule[] LocalRules =
     [
         Decider.GetRule(ElectionRules.WaitIfIneligible),
+        Decider.GetRule(ElectionRules.WaitIfRecordIsTooNew),
         Decider.GetRule(ElectionRules.WaitIfDataIsOutdated),
         Decider.GetRule(ElectionRules.WaitForOtherWriters),
     ];

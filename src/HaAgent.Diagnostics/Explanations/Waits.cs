@@ -57,7 +57,7 @@ internal static class Waits
     public static readonly WaitEnd.Operator NewerFormat = new(
         "A record has a format that this version does not know",
         "The record may forbid a promotion or a deletion",
-        "Install the version of HaAgent that wrote it. If no member will run that version again, delete the record instead, and restart the agent if it is a file. Until then, only a manual failover changes the leader.",
+        "Install the version of HaAgent that wrote it. If no member will run that version again, delete the record instead, and restart the agent if it is a file. Until then, only a switchover or a manual failover that names a member promotes it.",
         commands => commands.ShowVersions()
     );
 

@@ -154,7 +154,9 @@ public sealed record ClusterState
 
     public bool IsUnreadable(DcsRecord record) => !Unreadable.IsEmpty && Unreadable.Any(key => key.Record == record);
 
-    /// <summary>Returns the key if a later version has written it, so that it must not be changed; otherwise null.</summary>
+    /// <summary>
+    /// Returns the key if a later version has written it, so that it must not be changed; otherwise null.
+    /// </summary>
     public NewerRecord? FindNewer(DcsRecord record) => Unreadable.FirstOrDefault(key => key.Record == record)?.Newer;
 
     /// <summary>Returns the keys that a later version has written.</summary>

@@ -12,6 +12,9 @@ public static class FormatVersion
     public const string Field = "version";
 
     /// <summary>Raise this only for a change that older agents must not ignore, with a migration.</summary>
+    /// <remarks>
+    /// Keep the fields of <c>deposed</c> and <c>recovery</c>, by which older agents fence their servers.
+    /// </remarks>
     public const int Current = 1;
 
     private const string TextPrefix = "haagent-format ";

@@ -53,5 +53,5 @@ public static unsafe class DirectoryAttribute
         }
     }
 
-    private static string GetQualifiedName(string name) => "user.haagent." + name;
+    internal static string GetQualifiedName(string name) => "user.haagent." + name;
 }

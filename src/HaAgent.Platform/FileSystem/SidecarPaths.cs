@@ -12,4 +12,13 @@ public static class SidecarPaths
     /// <param name="dataDirectory">An absolute path without a final slash.</param>
     public static string InRunDirectory(string runDirectory, string dataDirectory, string name) =>
         Path.Combine(runDirectory, NextTo(dataDirectory.Replace('/', '-').TrimStart('-'), name));
+
+    /// <summary>
+    /// Names the file, and also the attribute if there is one, because that outlasts the file's deletion.
+    /// </summary>
+    /// <exception cref="IOException">The data directory cannot be examined.</exception>
+    public static string Describe(string path, string dataDirectory, string name) =>
+        DirectoryAttribute.Read(dataDirectory, name) is null
+            ? path
+            : $"{path} (also stored in the extended attribute {DirectoryAttribute.GetQualifiedName(name)} of {dataDirectory})";
 }

@@ -105,7 +105,9 @@ internal static class ElectionProblems
     {
         var writer = OtherWriters.FindObstacle(view, ElectionRules.GetWriterCheck(view));
         var needsOperator = writer?.IsUnfenced == true || writer?.Evidence == WriterEvidence.RejectsQuery;
-        return Eligibility.CheckData(view) ?? (needsOperator ? writer?.ToReason(view.At) : null);
+        return NewerRecords.Check(view)
+            ?? Eligibility.CheckData(view)
+            ?? (needsOperator ? writer?.ToReason(view.At) : null);
     }
 
     /// <summary>Returns the member that the operator's command should name; null if that is not known yet.</summary>

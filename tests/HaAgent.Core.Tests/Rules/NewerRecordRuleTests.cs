@@ -20,12 +20,13 @@ public class NewerRecordRuleTests
 
     [Theory]
     [MemberData(nameof(Records))]
-    public void StaysOutOfElection_AndLetsOthersWin(DcsRecord? key)
+    public void StaysOutOfElection_ButVotes(DcsRecord? key)
     {
         Assert.IsType<Decision.AcquireLock>(Decide(Candidate));
 
         Assert.Equal(ReasonId.RecordTooNew, Assert.IsType<Decision.Wait>(Decide(WithNewer(Candidate, key))).Reason.Id);
-        Assert.True(Eligibility.MustWithholdPosition(WithNewer(Candidate, key)));
+        Assert.NotNull(Eligibility.CheckForFutureElection(WithNewer(Candidate, key)));
+        Assert.False(Eligibility.MustWithholdPosition(WithNewer(Candidate, key)));
     }
 
     [Theory]
@@ -35,10 +36,36 @@ public class NewerRecordRuleTests
 
     [Theory]
     [MemberData(nameof(Records))]
-    public void ReleasesLock_InsteadOfPromoting(DcsRecord? key)
+    public void AcquiresLock_InSwitchover(DcsRecord? key)
     {
-        var decision = Decide(WithNewer(Given.Replica().WithLeader("b").WithLease(TimeSpan.Zero), key));
-        Assert.Equal(ReasonId.RecordTooNew, Assert.IsType<Decision.ReleaseLock>(decision).Reason.Id);
+        var released = Given.Replica().WithFailoverRequest("a", "b").WithLeaderLost(LockEndCause.Released);
+        Assert.IsType<Decision.AcquireLock>(Decide(WithNewer(released, key)));
+    }
+
+    [Theory]
+    [MemberData(nameof(Records))]
+    public void StaysOutOfElection_InStandbyCluster(DcsRecord? key) =>
+        Assert.Equal(ReasonId.RecordTooNew, Decide(WithNewer(Candidate.InStandbyCluster(), key)).Reason.Id);
+
+    /// <summary>That is the state of a standby leader after <c>promote-cluster</c>.</summary>
+    [Theory]
+    [MemberData(nameof(Records))]
+    public void ContinuesPromotion_UnderItsOwnLock(DcsRecord? key)
+    {
+        var holder = Given.Replica().WithLeader("b").WithLease(TimeSpan.Zero);
+        Assert.Contains(
+            Decide(WithNewer(holder, key)).Reason.Id,
+            new[] { ReasonId.ReservingTimeline, ReasonId.Promoting }
+        );
+    }
+
+    [Fact]
+    public void HandsOverOnlyToNamedMember_WhenKeyIsTooNew()
+    {
+        var leader = Given.Primary().WithNewerKey(DcsRecord.Timelines);
+        Assert.Empty(Candidates.GetSwitchoverTargets(leader));
+        Assert.Single(Candidates.GetSwitchoverTargets(leader, requested: new("b")));
+        Assert.NotEmpty(Candidates.GetSwitchoverTargets(Given.Primary().WithNewerFile()));
     }
 
     [Theory]

@@ -39,6 +39,12 @@ public class NewerRecordTests : ClusterTestBase
         await AssertWritableAsync(leader.Name);
 
         await AssertFailsOverOnlyManuallyAsync(leader, replica);
+
+        // A manual failover also works while the leader is healthy.
+        leader.Start();
+        await Cluster.WaitUntilStreamingAsync(leader, LongTimeout);
+        await FailOverAsync(leader);
+        await AssertNoSplitBrainAsync();
         Assert.Equal(Newer, (await Cluster.ReadDcsKeyAsync($"haagent/{name}"))?.Value);
     }
 
@@ -55,12 +61,24 @@ public class NewerRecordTests : ClusterTestBase
         await WaitForListedProblemAsync(replica, $"{file} {Problem}");
 
         await AssertFailsOverOnlyManuallyAsync(leader, replica);
+        await AssertNoSplitBrainAsync();
         await replica.StopAsync(LongTimeout);
         Assert.Equal(Newer, File.ReadAllText(file));
     }
 
+    /// <remarks>With a newer renewal, the candidate waits for one ttl, which is longer than the command does.</remarks>
+    private async Task FailOverAsync(TestNode candidate)
+    {
+        var result = await Cluster.Ctl.RunAsync(["failover", "--candidate", candidate.Name, "--force"]);
+        Assert.Matches("Successfully failed over|may still be in progress", result.Out + result.Err);
+        await Cluster.WaitForLeaderAsync(candidate, LongTimeout);
+    }
+
     private async Task AssertFailsOverOnlyManuallyAsync(TestNode leader, TestNode replica)
     {
+        var doctor = await Cluster.Ctl.RunAsync(["doctor"]);
+        Assert.Contains("record_too_new", doctor.Out, StringComparison.Ordinal);
+
         await leader.StopAsync(LongTimeout);
         await Eventually.HoldsAsync($"{replica.Name} stays out of the election", LongTimeout, () =>
             replica.DecisionReasonContainsAsync(Problem)
@@ -68,11 +86,9 @@ public class NewerRecordTests : ClusterTestBase
         await TestCluster.WaitForCyclesAsync(replica, 3, LongTimeout);
         await AssertWritableAsync();
 
-        (await Cluster.Ctl.RunAsync(["failover", "--candidate", replica.Name, "--force"])).EnsureSuccess();
+        await FailOverAsync(replica);
 
-        await Cluster.WaitForLeaderAsync(replica, LongTimeout);
         await TestCluster.WaitForCyclesAsync(replica, 3, LongTimeout);
         await AssertWritableAsync(replica.Name);
-        await AssertNoSplitBrainAsync();
     }
 }

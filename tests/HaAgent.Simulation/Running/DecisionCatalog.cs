@@ -264,7 +264,6 @@ internal static class DecisionCatalog
         .. Kinds<Decision.Wait>(Held, GenerationMissed),
         // All simulated members have one version. NewerRecordTests reaches these decisions.
         .. Kinds<Decision.Wait>(RecordTooNew),
-        .. Kinds<Decision.ReleaseLock>(RecordTooNew),
         .. Kinds<Decision.Fence>(RecordTooNew),
         // The simulator has only one DCS. LostQuorumTests reaches these decisions.
         .. Kinds<Decision.Fence>(DcsAbandoned),

@@ -165,6 +165,26 @@ public sealed class DcsRecordedSampleTests
             cluster => cluster.Recovery
         );
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void ReadsRecoveryOfLaterVersion_OnlyToFence(bool isCopy)
+    {
+        var value = RecoveryRecord.Write(new(0xabc, []) { IsCopy = isCopy });
+        var cluster = Parse("haagent/recovery", WithVersionTwo(value));
+        Assert.NotNull(cluster.FindNewer(DcsRecord.Recovery));
+        Assert.Equal(isCopy ? 0xabcUL : null, cluster.Recovery?.AbandonedDcs);
+    }
+
+    [Fact]
+    public void ReadsDeposedOfLaterVersion()
+    {
+        var deposed = new DeposedPrimary(First, new(4), Generation.SystemIdentifier, Second);
+        var cluster = Parse("haagent/deposed", WithVersionTwo(DeposedRecord.Write([deposed])));
+        Assert.NotNull(cluster.FindNewer(DcsRecord.Deposed));
+        Assert.Equal(deposed, Assert.Single(cluster.Deposed));
+    }
+
     /// <summary>The value names the challenger. Only the presence and the version of the key are read.</summary>
     [Fact]
     public void KeepsChallenge() => Assert.All(ReadSamples("dcs/haagent/challenge.txt"), sample =>
@@ -273,6 +293,9 @@ public sealed class DcsRecordedSampleTests
             text => LeaseStamp.Read(new Dictionary<string, string> { ["haagent/lease"] = text }, "n1")
         );
     }
+
+    private static string WithVersionTwo(string json) =>
+        json.Replace("\"version\":1", "\"version\":2", StringComparison.Ordinal);
 
     private static void AssertKey<T>(string key, T value, Func<T, string> write, Func<ClusterState, T?> select) =>
         AssertStored($"dcs/{key}.json", value, write, text => select(Parse(key, text)));

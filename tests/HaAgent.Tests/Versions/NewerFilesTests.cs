@@ -5,6 +5,7 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
+using HaAgent.Platform.FileSystem;
 using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Postgres.Provisioning.Directories;
 using HaAgent.Postgres.Server.Control;
@@ -58,6 +59,18 @@ public sealed class NewerFilesTests : IDisposable
         Assert.Contains("has format version 2", result.Detail, StringComparison.Ordinal);
         Assert.True(record.Read()?.WasUnreadable);
         await AssertReportedAndUnchangedAsync(file, Content);
+    }
+
+    [Fact]
+    public async Task NamesTheAttribute_WhichOutlastsTheFile()
+    {
+        var data = Directory.CreateDirectory(_context.DataDirectory).FullName;
+        DirectoryAttribute.Write(data, "record", """{"version":2}""");
+        Assert.SkipWhen(DirectoryAttribute.Read(data, "record") is null, "There are no extended attributes.");
+
+        using var record = await OpenRecordAsync();
+
+        Assert.Contains($"user.haagent.record of {data}", record.Newer?.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -64,6 +64,12 @@ internal static class Candidates
     /// <param name="requested">The only member to consider, or <see cref="NodeName.None"/> for all members.</param>
     public static ImmutableArray<PeerAddress> GetFailoverTargets(NodeView view, NodeName requested = default)
     {
+        // With a key of a later version, no member would take a released lock unless a request names it.
+        if (requested.IsNone && view.HasLeaderKey() && view.Cluster?.GetNewerRecords().Any() == true)
+        {
+            return [];
+        }
+
         if (view.Cluster is not { } cluster)
         {
             return [];

@@ -23,6 +23,7 @@ internal static class ElectionRules
         {
             FindAllReasons = Eligibility.FindNodeObstacles,
         },
+        new("R51", "Stay out of an automatic election if a later version has written a record.", WaitIfRecordIsTooNew),
         new(
             "R52",
             "Stay out of the election if the local data has diverged or may be outdated, except in a manual failover.",
@@ -91,6 +92,18 @@ internal static class ElectionRules
         var hasDeadline =
             reason.Id is ReasonId.Abstaining or ReasonId.FailsafePromiseActive or ReasonId.PromotionKeepsFailing;
         return new Wait(reason, hasDeadline ? reason.Facts.Deadline : null);
+    }
+
+    /// <remarks>
+    /// The node still reports its position, so that it votes, and no member with less WAL is elected.
+    /// </remarks>
+    internal static Decision? WaitIfRecordIsTooNew(NodeView view)
+    {
+        var isSwitchoverToAnyMember =
+            view.GetFailoverRequest() is { IsSwitchover: true, Candidate.IsNone: true }
+            && view.State.Dcs.Loss?.Cause == LockEndCause.Released;
+        var isRequested = view.IsRequestedCandidate() || isSwitchoverToAnyMember;
+        return !isRequested && NewerRecords.Check(view) is { } reason ? new Wait(reason) : null;
     }
 
     internal static Decision? WaitIfDataIsOutdated(NodeView view)

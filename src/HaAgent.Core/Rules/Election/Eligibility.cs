@@ -27,13 +27,13 @@ internal static class Eligibility
         view.IsRequestedCandidate() && view.GetFailoverRequest() is { IsSwitchover: false };
 
     /// <summary>
-    /// Checks whether this node could win an automatic election: it has no lasting ineligibility, and passes
-    /// <see cref="CheckData"/> and <see cref="CheckAutomaticFailover"/>. The temporary obstacles of
-    /// <see cref="CheckNode"/> are not considered.
+    /// Checks whether this node could win an automatic election: it has no lasting ineligibility and no record of a
+    /// later version, and passes <see cref="CheckData"/> and <see cref="CheckAutomaticFailover"/>. The temporary
+    /// obstacles of <see cref="CheckNode"/> are not considered.
     /// </summary>
     /// <param name="view">A view in which the DCS is available.</param>
     public static Reason? CheckForFutureElection(NodeView view) =>
-        LastingIneligibility.Find(view) ?? CheckData(view) ?? CheckAutomaticFailover(view);
+        LastingIneligibility.Find(view) ?? NewerRecords.Check(view) ?? CheckData(view) ?? CheckAutomaticFailover(view);
 
     /// <summary>
     /// Checks whether this node may try to acquire the lock now, apart from the checks of its data. These checks also
@@ -140,11 +140,6 @@ internal static class Eligibility
             yield break;
         }
 
-        if (NewerRecords.Check(view) is { } tooNew)
-        {
-            yield return tooNew;
-        }
-
         if (HasLostStandbyConfig(view))
         {
             yield return ReasonId.StandbyConfigLost;
@@ -242,7 +237,7 @@ internal static class Eligibility
         return CheckData(view)?.Id switch
         {
             null => false,
-            ReasonId.DataUnverified or ReasonId.WalDamaged or ReasonId.RecordTooNew => true,
+            ReasonId.DataUnverified or ReasonId.WalDamaged => true,
             ReasonId.NewerTimelineKnown when IsBehindMembersOnNewerTimeline(view) => false,
             _ => !view.HasOtherLeader(),
         };

@@ -38,13 +38,7 @@ internal static class WriteGate
         }
 
         var stoppedAt = (view.Postgres.Process as ServerProcess.None)?.Since ?? default;
-
-        // A start under this node's own lock is no promotion, so a record of a later version does not prevent it.
-        var obstacle = Eligibility
-            .FindDataObstacles(view)
-            .Where(reason => reason.Id != ReasonId.RecordTooNew)
-            .FirstOrNull();
-        var precedingStep = ReleaseLockIfIneligible(view, obstacle ?? CheckDcsRollback(view))
+        var precedingStep = ReleaseLockIfIneligible(view, Eligibility.CheckData(view) ?? CheckDcsRollback(view))
             ?? (IsPlannedRestart(view, stoppedAt) ? null : PollMembers(view, since: stoppedAt))
             ?? CheckOtherWriters(view)
             ?? ReleaseLockIfIneligible(view, CheckTimeline(view) ?? CheckMemberPositions(view, end));

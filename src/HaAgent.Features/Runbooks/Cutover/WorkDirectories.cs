@@ -34,7 +34,9 @@ internal static class WorkDirectories
         where number is not null
         select number.Value;
 
-    /// <summary>Returns the file <c>version</c> of a work directory if it names a later version; otherwise null.</summary>
+    /// <summary>
+    /// Returns the file <c>version</c> of a work directory if it names a later version; otherwise null.
+    /// </summary>
     public static NewerRecord? FindNewerVersion(string dataDirectory, long generation)
     {
         var file = Path.Join(GetPath(dataDirectory, generation), "version");

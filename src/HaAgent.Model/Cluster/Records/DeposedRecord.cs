@@ -37,8 +37,13 @@ public static class DeposedRecord
             return [];
         }
 
-        return problems.ReadVersioned(key, Validate) is { } record
-            ? [.. record.GetItems("primaries").Select(ReadEntry).Where(entry => entry.Timeline.IsKnown)]
+        if (problems.ReadVersioned(key, Validate) is { } record)
+        {
+            return [.. ReadEntries(record)];
+        }
+
+        return RecordProblems.ReadNewerForFencing(key, Validate) is { } newer
+            ? [.. lastGood.Union(ReadEntries(newer)).TakeLast(MaxEntries)]
             : lastGood;
     }
 
@@ -65,6 +70,9 @@ public static class DeposedRecord
 
     private static string? Validate(JsonElement record) =>
         record.GetItems("primaries").Select(entry => FieldRule.Check(entry, Rules)).OfType<string>().FirstOrDefault();
+
+    private static IEnumerable<DeposedPrimary> ReadEntries(JsonElement record) =>
+        record.GetItems("primaries").Select(ReadEntry).Where(entry => entry.Timeline.IsKnown);
 
     private static DeposedPrimary ReadEntry(JsonElement entry) =>
         new(

@@ -28,6 +28,14 @@ public sealed class RecordProblems(Func<string, DcsRecord?> findRecord)
     public JsonElement? ReadVersioned(RecordValue key, Func<JsonElement, string?> check) =>
         AddIfTooNew(key) ? null : ReadObject(key, check);
 
+    /// <summary>Returns the value if it has an unknown version, but the fields of this version are valid.</summary>
+    /// <remarks>Use them only to fence a server. They prove nothing that would permit an action.</remarks>
+    public static JsonElement? ReadNewerForFencing(RecordValue key, Func<JsonElement, string?> check)
+    {
+        var record = JsonInput.Parse(key.Value);
+        return FormatVersion.Check(record, key.Name) is not null && check(record) is null ? record : null;
+    }
+
     /// <summary>Records the problem and returns true if the key has an unknown <see cref="FormatVersion"/>.</summary>
     public bool AddIfTooNew(RecordValue key)
     {

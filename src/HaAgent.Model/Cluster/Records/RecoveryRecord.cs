@@ -8,10 +8,25 @@ namespace HaAgent.Model.Cluster.Records;
 public static class RecoveryRecord
 {
     /// <summary>Returns null if the key is absent or unreadable.</summary>
-    public static QuorumRecovery? Read(RecordValue? key, RecordProblems problems) =>
-        key is not null && problems.ReadVersioned(key, Validate) is { } record
-            ? new(ReadId(record), [.. record.GetTexts("addresses")]) { IsCopy = record.IsTrue("copy") }
+    /// <remarks>
+    /// A key of a later version is returned only if it marks an abandoned DCS, which fences its members.
+    /// </remarks>
+    public static QuorumRecovery? Read(RecordValue? key, RecordProblems problems)
+    {
+        if (key is null)
+        {
+            return null;
+        }
+
+        if (problems.ReadVersioned(key, Validate) is { } record)
+        {
+            return Read(record);
+        }
+
+        return RecordProblems.ReadNewerForFencing(key, Validate) is { } newer && newer.IsTrue("copy")
+            ? Read(newer)
             : null;
+    }
 
     /// <summary>Returns the value of the key.</summary>
     public static string Write(QuorumRecovery recovery) =>
@@ -24,6 +39,9 @@ public static class RecoveryRecord
                 ["addresses"] = new JsonArray([.. recovery.Addresses.Select(address => JsonValue.Create(address))]),
             }
         );
+
+    private static QuorumRecovery Read(JsonElement record) =>
+        new(ReadId(record), [.. record.GetTexts("addresses")]) { IsCopy = record.IsTrue("copy") };
 
     private static ulong ReadId(JsonElement record) => QuorumRecovery.ParseId(record.GetText("abandoned_dcs"));
 

@@ -16,6 +16,9 @@ internal sealed class SidecarFile(PostgresOptions options, string name)
 {
     public string Location => GetPath(options, name);
 
+    /// <summary>The places that have the content, for an operator who wants to delete it.</summary>
+    public string Description => SidecarPaths.Describe(Location, options.DataDirectory, name);
+
     public static string GetPath(PostgresOptions options, string name) =>
         IsNextToDataDirectory(options)
             ? SidecarPaths.NextTo(options.DataDirectory, name)
@@ -33,8 +36,10 @@ internal sealed class SidecarFile(PostgresOptions options, string name)
             ? File.ReadAllText(Location)
             : DirectoryAttribute.Read(options.DataDirectory, name);
 
-    /// <summary>Checks the version of a text file. Returns null if the file is absent or its version is known.</summary>
-    public NewerRecord? FindNewerVersion() => FormatVersion.Check(Read(), Location);
+    /// <summary>
+    /// Checks the version of a text file. Returns null if the file is absent or its version is known.
+    /// </summary>
+    public NewerRecord? FindNewerVersion() => Read() is { } text ? FormatVersion.Check(text, Description) : null;
 
     /// <exception cref="IOException">The file cannot be written.</exception>
     public void Write(string content)

@@ -119,7 +119,7 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
     {
         try
         {
-            return NodeRecordFormat.Read(file.Read(), cluster, file.Location);
+            return NodeRecordFormat.Read(file.Read(), cluster, file.Description);
         }
         catch (Exception e) when (IsDiskError(e))
         {

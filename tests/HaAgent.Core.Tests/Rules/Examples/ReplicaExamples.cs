@@ -158,6 +158,11 @@ internal static class ReplicaExamples
         ),
         Expect<Decision.Wait>(
             ReasonId.RecordTooNew,
+            "The leader is lost, and a later version has written the node record",
+            Given.Replica().WithLeaderLost().WithNewerFile()
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.RecordTooNew,
             "A replica has diverged, and a later version has written the timelines",
             ReplicaWithRewindState(RewindState.Needed).WithNewerKey(DcsRecord.Timelines)
         ),
