@@ -119,7 +119,11 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
     {
         try
         {
-            return NodeRecordFormat.Read(file.Read(), cluster, file.Description);
+            // The description examines the data directory, whose disk may fail while the record is intact.
+            var reading = NodeRecordFormat.Read(file.Read(), cluster, file.Location);
+            return reading is NodeRecordReading.TooNew(var newer)
+                ? new NodeRecordReading.TooNew(newer with { Location = file.Description })
+                : reading;
         }
         catch (Exception e) when (IsDiskError(e))
         {
