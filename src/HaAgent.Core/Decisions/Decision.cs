@@ -79,7 +79,12 @@ public closed record Decision
     /// Make sure that PostgreSQL accepts no writes after <see cref="Decision.Fence.Deadline"/>, killing it if
     /// necessary.
     /// </summary>
-    public sealed record Fence(Instant Deadline, Reason Reason) : Decision(Reason);
+    public sealed record Fence(Instant Deadline, Reason Reason, FenceCause Cause = FenceCause.MustNotLead)
+        : Decision(Reason)
+    {
+        /// <summary>Whether the lease may be renewed and used again after the server has stopped.</summary>
+        public bool MayKeepLease => Cause != FenceCause.MustNotLead;
+    }
 
     /// <summary>
     /// Record the ID of the next timeline in the DCS before a promotion, so that no other member uses that ID.

@@ -124,40 +124,32 @@ internal sealed class DecisionExecutor(
             handlers.Jobs.Cancel(job.Id);
         }
 
-        var startFailure = fence.Reason.Id switch
-        {
-            ReasonId.StartTimedOut => "the start took longer than primary_start_timeout",
-            ReasonId.StartStoppedForFailover => "the recovery was stopped for a manual failover",
-            _ => null,
-        };
-        var isSteppingDown = fence.Reason.Id == ReasonId.WriteFaultTimedOut;
-        if (isSteppingDown)
+        if (fence.Cause == FenceCause.StepDown)
         {
             loop.Node.Apply(new StepDownStarted(view.At));
         }
 
-        var hasWriteFault = isSteppingDown || fence.Reason.Id == ReasonId.RestartingHungServer;
-        if (hasWriteFault && view.State.WriteHealth.Fault.IsProcessHang())
+        if (fence.Cause is FenceCause.StepDown or FenceCause.Hang && view.State.WriteHealth.Fault.IsProcessHang())
         {
             loop.Node.Apply(new HungServerFenced(view.At, StepDownPolicy.CountRecurrences(view)));
         }
 
-        // After a failed start, a write fault, a stalled promotion, or a lease that is about to expire, the lease can
-        // still be renewed and reused. In all other cases the lease must not be reused.
-        var mayKeepLease =
-            startFailure is not null
-            || hasWriteFault
-            || fence.Reason.Id is ReasonId.LeaseAboutToExpire or ReasonId.PromotionStalled;
-        if (fence.Reason.Id == ReasonId.PromotionStalled)
+        if (fence.Cause == FenceCause.PromotionStalled)
         {
             loop.Node.Apply(new PromotionStalled());
         }
 
+        var startFailure = fence.Cause switch
+        {
+            FenceCause.StartTimedOut => "the start took longer than primary_start_timeout",
+            FenceCause.FailoverDuringStart => "the recovery was stopped for a manual failover",
+            _ => null,
+        };
         loop.Node.Apply(new FenceStarted(startFailure, view.At));
-        loop.Background.Track(FenceAsync(view, fence, mayKeepLease));
+        loop.Background.Track(FenceAsync(view, fence));
     }
 
-    private async Task FenceAsync(NodeView view, Decision.Fence fence, bool mayKeepLease)
+    private async Task FenceAsync(NodeView view, Decision.Fence fence)
     {
         // The lock is released only after fencing, so do not wait long for a checkpoint on a faulty disk, or for a
         // server that begins to hang during its shutdown.
@@ -165,14 +157,15 @@ internal sealed class DecisionExecutor(
             view.State.WriteHealth.HasFault || WriteFaultRules.IsShutdownHung(view with { State = loop.Node.State });
 
         await fenceEscalation.RunAsync(fence.Deadline, CancellationToken.None, IsFaulty);
-        loop.Node.ApplyAndWake(new FenceEnded(IsCausedByDcsOutage(view, fence), mayKeepLease, Instant.Now(loop.Clock)));
+        var now = Instant.Now(loop.Clock);
+        loop.Node.ApplyAndWake(new FenceEnded(IsCausedByDcsOutage(view, fence), fence.MayKeepLease, now));
     }
 
     private static bool IsCausedByDcsOutage(NodeView view, Decision.Fence fence)
     {
         // Fencing can begin before the agent considers the DCS unavailable, for example if a read has succeeded since
         // the last renewal of the lease.
-        return view.IsDcsUnavailable() || fence.Reason.Id == ReasonId.LeaseAboutToExpire;
+        return view.IsDcsUnavailable() || fence.Cause == FenceCause.LeaseExpiring;
     }
 
     private void Exit(NodeView view, Decision.Exit exit)

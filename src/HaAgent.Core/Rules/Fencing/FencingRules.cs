@@ -197,7 +197,8 @@ internal static class FencingRules
             : view.Authority.GuardAt;
         return new Fence(
             deadline,
-            new Reason(ReasonId.LeaseAboutToExpire, new Facts { Deadline = view.Authority.Until })
+            new Reason(ReasonId.LeaseAboutToExpire, new Facts { Deadline = view.Authority.Until }),
+            FenceCause.LeaseExpiring
         );
     }
 
@@ -226,7 +227,8 @@ internal static class FencingRules
             : RestartWithoutCommands;
         return new Fence(
             view.At + LeaseTimes.MinFastShutdownTime,
-            new Reason(ReasonId.PromotionStalled, new Facts { Remaining = stall, Text = nextStep })
+            new Reason(ReasonId.PromotionStalled, new Facts { Remaining = stall, Text = nextStep }),
+            FenceCause.PromotionStalled
         );
     }
 
@@ -244,7 +246,8 @@ internal static class FencingRules
 
         return new Fence(
             view.At + LeaseTimes.MinFastShutdownTime,
-            new Reason(ReasonId.PromotionStalled, new Facts { Remaining = stall, Text = RestartWithoutCommands })
+            new Reason(ReasonId.PromotionStalled, new Facts { Remaining = stall, Text = RestartWithoutCommands }),
+            FenceCause.PromotionStalled
         );
     }
 

@@ -72,9 +72,10 @@ internal static class StartingServerRules
             return poll;
         }
 
+        var reason = new Reason(ReasonId.StartStoppedForFailover, new Facts { Node = request.Candidate });
         return Candidates.GetPeersAbleToTakeOver(view, candidates, Lsn.Unknown).IsEmpty
             ? null
-            : new Fence(view.At, new Reason(ReasonId.StartStoppedForFailover, new Facts { Node = request.Candidate }));
+            : new Fence(view.At, reason, FenceCause.FailoverDuringStart);
     }
 
     private static Decision? ReleaseToOtherPrimary(NodeView view)
@@ -142,7 +143,7 @@ internal static class StartingServerRules
 
         return Candidates.GetPeersAbleToTakeOver(view, candidates, Lsn.Unknown).IsEmpty
             ? new Wait(CreateReasonWithDeadline(view, ReasonId.StartTimedOutWithoutCandidate))
-            : new Fence(view.At, timedOut);
+            : new Fence(view.At, timedOut, FenceCause.StartTimedOut);
     }
 
     private static Decision? WaitForLeaderStartup(NodeView view) =>

@@ -292,7 +292,7 @@ internal static class WriteFaultRules
         // During its restart, a member with less WAL could win the election.
         var isCandidate = view.IsReplica() && view.IsLeaderless() && !view.IsLeaderlessForTtl();
         return view.State.WriteHealth.Fault.IsProcessHang() && mayCancelJob && !isCandidate
-            ? new Fence(view.At, StepDownPolicy.CreateReason(view, ReasonId.RestartingHungServer))
+            ? new Fence(view.At, StepDownPolicy.CreateReason(view, ReasonId.RestartingHungServer), FenceCause.Hang)
             : null;
     }
 
@@ -332,7 +332,7 @@ internal static class WriteFaultRules
         var deadline = view.State.WriteHealth.Fault.IsHang()
             ? view.At
             : Instant.Min(view.At + CleanFenceTime, view.Authority.GuardAt);
-        return new Fence(deadline, StepDownPolicy.CreateReason(view, ReasonId.WriteFaultTimedOut));
+        return new Fence(deadline, StepDownPolicy.CreateReason(view, ReasonId.WriteFaultTimedOut), FenceCause.StepDown);
     }
 
     private static Decision? ReportFault(NodeView view) =>
