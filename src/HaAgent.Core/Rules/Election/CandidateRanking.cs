@@ -1,7 +1,6 @@
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.State.Election;
-using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Rules.Election;
@@ -46,12 +45,12 @@ internal static class CandidateRanking
             return null;
         }
 
-        var own = GetOwnPreference(view, sql);
+        var own = Preference.OfSelf(view, sql);
         var better =
             from rival in GetRivals(view)
             where rival.Peer.Position == sql.Position
             let name = rival.Reading.Name
-            let preference = GetPreference(view, name, rival.Peer)
+            let preference = Preference.Of(view, name, rival.Peer)
             where preference.Key.CompareTo(own.Key) > 0
             // The previous leader has just failed or stepped down, so it is preferable only to a faulty node.
             where name != view.State.Dcs.Loss?.Leader || preference.CanWrite != own.CanWrite
@@ -84,28 +83,4 @@ internal static class CandidateRanking
 
     private static bool IsOnAbandonedBranch(NodeView view) =>
         AbandonedBranch.Contains(view, view.Self, view.Timeline(), view.Position());
-
-    private static Preference GetOwnPreference(NodeView view, SqlReading.Answered sql) =>
-        new(
-            CanWrite: !view.State.WriteHealth.HasFault,
-            IsReplaying: !sql.ReplayPaused,
-            Candidates.IsInPreferredSite(view, view.Self),
-            view.Settings.Tags.FailoverPriority,
-            SlotCopies: -SlotCopies.GetOwnRank(view),
-            HasLittleToReplay(sql.Position, sql.Replayed)
-        );
-
-    private static Preference GetPreference(NodeView view, NodeName name, PeerResponse.Answered peer) =>
-        new(
-            CanWrite: !peer.HasWriteFault,
-            IsReplaying: !peer.ReplayPaused,
-            Candidates.IsInPreferredSite(view, name),
-            peer.Tags.FailoverPriority,
-            SlotCopies: -SlotCopies.GetRequired(view).Rank(name),
-            HasLittleToReplay(peer.Position, peer.Replayed)
-        );
-
-    /// <summary>A promotion must first replay all received WAL.</summary>
-    private static bool HasLittleToReplay(Lsn position, Lsn replayed) =>
-        replayed.IsKnown && position.AheadOf(replayed) <= CrashedWal.RedoPerSecond;
 }

@@ -30,7 +30,7 @@ internal static class CrashHandoverRules
     /// <summary>The longest time for which an attempted handover can delay crash recovery.</summary>
     private static readonly TimeSpan MaxHandoverTime = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long after the transfer the release waits for a standby with a higher priority.</summary>
+    /// <summary>How long after the transfer the release waits for a preferable standby.</summary>
     private static readonly TimeSpan PreferredStandbyTimeout = TimeSpan.FromMilliseconds(500);
 
     private static readonly TimeSpan PollTimeout = TimeSpan.FromMilliseconds(500);
@@ -97,7 +97,7 @@ internal static class CrashHandoverRules
         }
 
         // Send the WAL to every standby that could take over, even if one already has it. The election can then follow
-        // failover_priority, and still finds all WAL if one of the standbys fails.
+        // its preferences, and still finds all WAL if one of the standbys fails.
         var standbys = MissingWal.GetStandbys(view, wal, MissingWal.GetStopTime(view));
         return CrashSuccessor.Find(view, wal, standbys, mayLackWal: true) is null
             ? null
@@ -207,8 +207,8 @@ internal static class CrashHandoverRules
     }
 
     /// <summary>
-    /// Returns whether a standby with a higher <c>failover_priority</c> than the successor is about to replay the WAL
-    /// that it was sent. That standby would lose an election that began now.
+    /// Returns whether a standby that is preferable to the successor is about to replay the WAL that it was sent. That
+    /// standby would lose an election that began now.
     /// </summary>
     private static bool IsPreferredStandbyReplaying(
         NodeView view,
@@ -225,7 +225,7 @@ internal static class CrashHandoverRules
         }
 
         var preferred = CrashSuccessor.Find(view, wal, standbys, mayLackWal: true);
-        return preferred is not null && preferred.Status.Tags.FailoverPriority > successor.Status.Tags.FailoverPriority;
+        return preferred is not null && CrashSuccessor.Outranks(view, wal, preferred, successor);
     }
 
     /// <summary>Returns whether the transfer has succeeded, and time remains to replay the WAL.</summary>

@@ -25,20 +25,21 @@ internal static class CrashSuccessor
         var best = standbys
             .Where(standby => IsSuitable(wal, standby))
             .Where(standby => MissingWal.HasAllWal(standby, wal) || (mayLackWal && CanReceiveQuickly(standby, wal)))
-            .MaxBy(standby => GetElectionRank(standby, wal));
+            .MaxBy(standby => GetElectionRank(view, standby, wal));
         if (best is null || !HasVotes(view, best, standbys) || !CanCommitWithoutThisNode(view, best.Name))
         {
             return null;
         }
 
-        // The election considers the WAL left to replay only if position and priority are equal.
         var wouldLoseElection = standbys.Any(other =>
-            !IsSuitable(wal, other)
-            && MissingWal.HasAllWal(other, wal)
-            && GetElectionRank(other, wal).CompareTo(GetElectionRank(best, wal)) > 0
+            !IsSuitable(wal, other) && MissingWal.HasAllWal(other, wal) && Outranks(view, wal, other, best)
         );
         return wouldLoseElection ? null : best;
     }
+
+    /// <summary>Returns whether one standby wins an election against another, once both have all WAL.</summary>
+    public static bool Outranks(NodeView view, CrashedWal wal, PolledStandby standby, PolledStandby other) =>
+        GetElectionRank(view, standby, wal).CompareTo(GetElectionRank(view, other, wal)) > 0;
 
     /// <summary>Explains why a standby is not the successor, as a phrase that follows the standby's name.</summary>
     public static string DescribeObstacle(CrashedWal wal, PolledStandby standby)
@@ -89,8 +90,11 @@ internal static class CrashSuccessor
         );
     }
 
-    private static (Lsn Position, int Priority) GetElectionRank(PolledStandby standby, CrashedWal wal) =>
-        (Lsn.Max(standby.Status.Position, wal.Final.Lsn), standby.Status.Tags.FailoverPriority);
+    private static IComparable GetElectionRank(NodeView view, PolledStandby standby, CrashedWal wal)
+    {
+        var status = standby.Status with { Position = Lsn.Max(standby.Status.Position, wal.Final.Lsn) };
+        return (status.Position, Preference.Of(view, standby.Name, status).Key);
+    }
 
     /// <summary>
     /// Returns whether the successor can be elected in quorum mode. The final LSN replaces the votes of other standbys,

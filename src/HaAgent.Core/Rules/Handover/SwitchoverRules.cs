@@ -90,9 +90,7 @@ internal static class SwitchoverRules
     /// <summary>Returns the candidate that the leader names if it must choose; none if there is no candidate.</summary>
     public static NodeName FindBest(NodeView view, IEnumerable<NodeName> healthyCandidates) =>
         healthyCandidates
-            .OrderBy(SlotCopies.GetRequired(view).Rank)
-            .ThenByDescending(name => Candidates.IsInPreferredSite(view, name))
-            .ThenByDescending(name => GetResponse(view, name).Tags.FailoverPriority)
+            .OrderByDescending(name => Preference.Of(view, name, GetResponse(view, name)).SwitchoverKey)
             .ThenByDescending(name => GetResponse(view, name).Position)
             .ThenByDescending(name => GetResponse(view, name).Replayed)
             .FirstOrDefault();

@@ -1,6 +1,7 @@
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Handover;
 using HaAgent.Core.State.Election;
 using HaAgent.Core.Tests.Rules.Examples;
 using HaAgent.Model.Server;
@@ -68,6 +69,48 @@ public class PreferenceTests
             .WithState(s => s.With(new() { Loss = s.Dcs.Loss! with { Leader = new("c") } }));
 
         Assert.Equal(part == PeerIsHealthier, Decider.Decide(given).Decision is not Decision.AcquireLock);
+    }
+
+    [Theory]
+    [MemberData(nameof(AllParts))]
+    public void CrashHandoverPredictsTheElection(ReasonId part)
+    {
+        var later = Parts[(Array.IndexOf(Parts, part) + 1)..];
+
+        Assert.Equal("c", FindCrashSuccessor(SeenByLeader(drawbacksOfB: [part], drawbacksOfC: later)));
+        Assert.Equal("b", FindCrashSuccessor(SeenByLeader(drawbacksOfB: later, drawbacksOfC: [part])));
+    }
+
+    [Theory]
+    [MemberData(nameof(AllParts))]
+    public void SwitchoverFollowsTheElection_ButPutsSlotsFirst(ReasonId part)
+    {
+        ReasonId[] order = [PeerHasMoreSlots, .. Parts.Except([PeerHasMoreSlots])];
+        var later = order[(Array.IndexOf(order, part) + 1)..];
+        NodeName[] candidates = [new("b"), new("c")];
+
+        Assert.Equal("c", SwitchoverRules.FindBest(SeenByLeader([part], later), candidates).Value);
+        Assert.Equal("b", SwitchoverRules.FindBest(SeenByLeader(later, [part]), candidates).Value);
+    }
+
+    private static string? FindCrashSuccessor(NodeView view)
+    {
+        var wal = new CrashedWal(new(new(1), Given.DefaultLsn), ByteCount.FromMebibytes(500));
+        var standbys =
+            from reading in view.State.Peers.Readings.Values
+            where reading.Response is PeerResponse.Answered
+            orderby reading.Name.Value
+            select new PolledStandby(new(reading.Name, "url"), (PeerResponse.Answered)reading.Response, "key");
+        return CrashSuccessor.Find(view, wal, [.. standbys], mayLackWal: false)?.Name.Value;
+    }
+
+    /// <summary>Returns the view of <c>a</c>, which has polled both candidates of the same election.</summary>
+    private static Given SeenByLeader(ReasonId[] drawbacksOfB, ReasonId[] drawbacksOfC)
+    {
+        var responseOfB = Election(drawbacksOfC, drawbacksOfB).Build().State.Peers.Readings[new("c")].Response;
+        return Election(drawbacksOfB, drawbacksOfC)
+            .With(view => view with { Self = new("a") })
+            .WithPeer("b", Given.DefaultLsn.Value, change: _ => (PeerResponse.Answered)responseOfB);
     }
 
     private static Given Election(ReasonId[] ownDrawbacks, ReasonId[] peerDrawbacks)
