@@ -71,10 +71,10 @@ public static class Decider
             ResumeRules.All
         ),
         new(
-            "Handover during archiving",
-            "These rules hand over the leader lock while an exiting agent waits for the WAL archiver.",
-            HandoverRules.IsWaitingForArchiver,
-            HandoverRules.WhileArchiving
+            "Handover during a job",
+            "These rules hand over the leader lock while the agent sends the missing WAL or waits for the WAL archiver.",
+            HandoverRules.IsRunningJob,
+            HandoverRules.WhileJobRuns
         ),
         new(
             "Running job",

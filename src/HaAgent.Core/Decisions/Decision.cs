@@ -63,6 +63,12 @@ public closed record Decision
     {
         /// <summary>Whether to record a <see cref="VoluntaryFailover"/>, which starts the minimum interval.</summary>
         public bool IsVoluntary { get; init; }
+
+        /// <summary>
+        /// Whether the primary was shut down cleanly and can be started again. No member that lacks WAL before
+        /// <see cref="FinalPosition"/> is then elected automatically.
+        /// </summary>
+        public bool IsCleanStop { get; init; }
     }
 
     /// <summary>Query the role and WAL position of other members through their REST API.</summary>

@@ -160,6 +160,7 @@ public enum ReasonId
     PromotionAwaitsCheckpointer,
     PromotionAwaitsSyncKey,
     BehindReleasedLeader,
+    BehindStoppedLeader,
     TimelineBehind,
     PollingPeers,
     WaitingForPeers,

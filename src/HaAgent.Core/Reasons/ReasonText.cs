@@ -257,6 +257,8 @@ public static class ReasonText
                 $"waiting for a quorum: {facts.Text} more of the synchronous standbys must confirm that they are not ahead",
             BehindReleasedLeader =>
                 $"{facts.Node} released the leader lock at {facts.OtherLsn}, but this node is at {facts.LocalLsn}: waiting up to {FormatSeconds(now, facts.Deadline)} for unreachable members that may have all WAL",
+            BehindStoppedLeader =>
+                $"not joining the election: {facts.Node} was shut down cleanly at {facts.OtherLsn} on timeline {facts.OtherTimeline}, and this node lacks some of that WAL, which only {facts.Node} may have",
             TimelineBehind =>
                 $"My timeline {facts.LocalTimeline} is behind last known cluster timeline {facts.OtherTimeline}",
             PollingPeers or WaitingForPeers =>

@@ -210,6 +210,11 @@ internal static class ConditionText
                 $"{facts.LocalTimeline}",
                 $"at least {facts.OtherTimeline}, which the cluster has reached"
             ),
+            ReasonId.BehindStoppedLeader => (
+                "WAL position",
+                $"{facts.LocalLsn} on timeline {facts.LocalTimeline}",
+                $"at least {facts.OtherLsn} on timeline {facts.OtherTimeline}, where {facts.Node} was shut down cleanly"
+            ),
             ReasonId.PeerHasMoreWal or ReasonId.BehindReleasedLeader => DescribePosition(facts),
             _ => null,
         };

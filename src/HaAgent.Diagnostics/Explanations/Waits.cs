@@ -144,6 +144,7 @@ internal static class Waits
             or WriteGatePollingMembers
             or WriteFaultPollingCandidates
             or SwitchoverPollingCandidates
+            or HandoverPollingCandidates
             or FailoverAfterCrash
             or StartTimedOut => new WaitEnd.Deadline("the poll times out after 2 s"),
             SwitchoverAwaitsStreaming or HandoverAwaitsCandidate or ReadyToTakeOver => new WaitEnd.Deadline(
@@ -202,6 +203,7 @@ internal static class Waits
             or WriteFaultInPause => Pause,
             NotSynchronous
             or QuorumNotReached
+            or BehindStoppedLeader
             or LagTooLarge
             or TimelineBehind
             or DataBehind

@@ -28,6 +28,12 @@ public sealed record ClusterStatus(
     public Timeline FinalTimeline { get; init; }
 
     /// <summary>
+    /// The last leader if it shut its primary down cleanly at the final LSN, so that its disk has every commit; none
+    /// after a crash, fencing or a fault of the disk.
+    /// </summary>
+    public NodeName CleanlyStopped { get; init; }
+
+    /// <summary>
     /// The primary that wrote the key; null if it runs Patroni. Unlike the member key, this outlasts the lease.
     /// </summary>
     public ServerAddress? Primary { get; init; }

@@ -225,8 +225,10 @@ internal sealed class LockEffects(
         {
             var timeline = (view.State.Procedure as Switchover)?.Timeline
                 ?? MissingWal.GetFinalWal(view)?.Final.Timeline
+                ?? MissingWal.GetShutdownCheckpoint(view)?.Timeline
                 ?? Timeline.Unknown;
-            var status = StatusRecord.WithOptime(view.Cluster?.Status.Raw, release.FinalPosition, timeline);
+            var stopped = release.IsCleanStop ? view.Self : NodeName.None;
+            var status = StatusRecord.WithOptime(view.Cluster?.Status.Raw, release.FinalPosition, timeline, stopped);
             _writer.LogIfNotWritten("status", await _writer.WriteAsync(view, DcsRecord.Status, status, expected: null));
         }
     }

@@ -45,6 +45,13 @@ public abstract class DataLossTestBase : ClusterTestBase
         return wasWritable;
     }
 
+    /// <summary>Ends the replication to one replica, and refuses all new replication connections.</summary>
+    protected static async Task StopStreamingAsync(TestNode primary, TestNode replica)
+    {
+        await primary.QueryAsync("ALTER ROLE replicator NOLOGIN");
+        await primary.QueryAsync($"SELECT pg_terminate_backend({await primary.GetWalSenderPidAsync(replica)})");
+    }
+
     protected static Task WaitUntilAcceptingConnectionsAsync(TestNode node) =>
         Eventually.HoldsAsync($"{node.Name} accepts connections", LongTimeout, async () =>
             await node.QueryAsync("SELECT 1") == "1"

@@ -209,6 +209,7 @@ internal static class DecisionCatalog
         .. Kinds<JobSpec.StartReplica>(WriteGateRequiresPromotion),
         .. Kinds<Decision.Fence>(PromotionStalled),
         .. Kinds<Decision.Wait>(PromotionKeepsFailing, LeaseExpiredEarly),
+        .. Kinds<Decision.Wait>(BehindStoppedLeader),
     ];
 
     /// <summary>
@@ -219,7 +220,7 @@ internal static class DecisionCatalog
     private static readonly ImmutableHashSet<DecisionKind> NotRequired =
     [
         .. Kinds<Decision.Exit>(DuplicateMemberName),
-        .. Kinds<Decision.Wait>(RuleFailed),
+        .. Kinds<Decision.Wait>(RuleFailed, HandoverPollingCandidates),
         .. Kinds<Decision.Wait>(
             SteppingDown,
             WriteProbeFailed,

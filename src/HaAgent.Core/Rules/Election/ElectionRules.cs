@@ -45,7 +45,7 @@ internal static class ElectionRules
         ),
         new(
             "R64",
-            "Stay out of the election if this node is not synchronous, lags too much, or is on an old timeline.",
+            "Stay out of the election if this node is not synchronous, lacks WAL of a cleanly stopped leader, lags too much, or is on an old timeline.",
             WaitIfBehindOrNotSynchronous
         )
         {
@@ -368,6 +368,7 @@ internal static class ElectionRules
         // a quorum of votes.
         return view.State.Dcs.Loss?.Cause != LockEndCause.Expired
             && FindReleaseAheadOfThisNode(view) is null
+            && Eligibility.CheckCleanStop(view) is null
             && SyncElection.CountMissingVotes(view) <= 0;
     }
 

@@ -73,8 +73,8 @@ internal static class Eligibility
     }
 
     /// <summary>
-    /// Checks the conditions for an automatic failover: synchronous mode, <c>maximum_lag_on_failover</c> and
-    /// <c>check_timeline</c>.
+    /// Checks the conditions for an automatic failover: synchronous mode, a clean stop of the last leader,
+    /// <c>maximum_lag_on_failover</c> and <c>check_timeline</c>.
     /// </summary>
     /// <param name="view">A view in which the DCS is available.</param>
     public static Reason? CheckAutomaticFailover(NodeView view) => FindAutomaticFailoverObstacles(view).FirstOrNull();
@@ -85,6 +85,11 @@ internal static class Eligibility
         if (SyncElection.MayLackCommits(view))
         {
             yield return ReasonId.NotSynchronous;
+        }
+
+        if (CheckCleanStop(view) is { } behindStoppedLeader)
+        {
+            yield return behindStoppedLeader;
         }
 
         var cluster = view.Cluster!;
@@ -104,6 +109,39 @@ internal static class Eligibility
             var facts = new Facts { LocalTimeline = view.Timeline(), OtherTimeline = cluster.HistoryTimeline };
             yield return new Reason(ReasonId.TimelineBehind, facts);
         }
+    }
+
+    /// <summary>Checks that this node has all WAL of the last leader, if that leader was shut down cleanly.</summary>
+    /// <remarks>
+    /// No fault has occurred then, and that leader is expected to return with its commits. A server on a later timeline
+    /// has followed a later leader.
+    /// </remarks>
+    public static Reason? CheckCleanStop(NodeView view)
+    {
+        if (view.Cluster?.Status is not { CleanlyStopped.IsNone: false } status || view.IsDcsFromBeforeUpgrade())
+        {
+            return null;
+        }
+
+        // A synchronous standby has every acknowledged commit, even if it lacks the shutdown checkpoint.
+        if (SyncElection.IsSyncKeyBinding(view) || view.Settings.Standby is not null)
+        {
+            return null;
+        }
+
+        var facts = new Facts
+        {
+            Node = status.CleanlyStopped,
+            LocalLsn = view.Position(),
+            LocalTimeline = view.Timeline(),
+            OtherLsn = status.Optime,
+            OtherTimeline = status.FinalTimeline,
+        };
+        var lacksWal =
+            view.Timeline() == status.FinalTimeline
+                ? view.Position() < status.Optime
+                : view.Timeline() < status.FinalTimeline;
+        return lacksWal ? new Reason(ReasonId.BehindStoppedLeader, facts) : null;
     }
 
     /// <summary>Checks that enough synchronous standbys have reported that they are not ahead of this node.</summary>

@@ -102,7 +102,7 @@ internal static class CrashHandoverRules
         return CrashSuccessor.Find(view, wal, standbys, mayLackWal: true) is null
             ? null
             : MissingWal.Send(
-                wal,
+                wal.Final,
                 standbys.Where(standby =>
                     CrashSuccessor.IsSuitable(wal, standby) && CrashSuccessor.CanReceiveQuickly(standby, wal)
                 ),

@@ -60,14 +60,14 @@ internal static class CrashSuccessor
             return "has all WAL, but would not win the election or would have no synchronous standby";
         }
 
-        return MissingWal.CanReceive(standby, wal)
+        return MissingWal.CanReceive(standby, wal.Final)
             ? $"still lacks {missing} of WAL"
             : $"lacks {missing} of WAL, and runs Patroni or has paused replay";
     }
 
     /// <summary>Returns whether the standby can receive its missing WAL, and lacks only a little.</summary>
     public static bool CanReceiveQuickly(PolledStandby standby, CrashedWal wal) =>
-        MissingWal.CanReceive(standby, wal) && wal.Final.Lsn.AheadOf(standby.Status.Position) <= MaxTransferSize;
+        MissingWal.CanReceive(standby, wal.Final) && wal.Final.Lsn.AheadOf(standby.Status.Position) <= MaxTransferSize;
 
     /// <summary>Returns whether the standby has at most half as much WAL to replay as the local server.</summary>
     public static bool IsSuitable(CrashedWal wal, PolledStandby standby) =>

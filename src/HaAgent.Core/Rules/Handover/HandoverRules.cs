@@ -35,6 +35,9 @@ internal static class HandoverRules
     /// </summary>
     private static readonly TimeSpan WalSenderTimeout = TimeSpan.FromSeconds(60);
 
+    /// <summary>How long the WAL senders get before the agent sends the missing WAL itself.</summary>
+    private static readonly TimeSpan TransferDelay = TimeSpan.FromSeconds(1);
+
     private static readonly ImmutableArray<Rule> LockReleaseRules =
     [
         new(
@@ -58,6 +61,11 @@ internal static class HandoverRules
             "After releasing the leader lock, wait for the remaining PostgreSQL processes to exit.",
             WaitForServerExit
         ),
+        new(
+            "H15",
+            "At agent shutdown and in a manual failover, send the missing WAL if no candidate has the final LSN.",
+            SendMissingWal
+        ),
         .. LockReleaseRules,
         new(
             "H38",
@@ -68,18 +76,16 @@ internal static class HandoverRules
         PollingRule,
     ];
 
-    /// <summary>
-    /// The rules that apply while a stop job waits for the archiver. None of them starts a job, because the stop job is
-    /// still running.
-    /// </summary>
-    public static readonly ImmutableArray<Rule> WhileArchiving = [.. LockReleaseRules, PollingRule];
+    /// <summary>The rules that apply while a job runs during the handover. None of them starts another job.</summary>
+    public static readonly ImmutableArray<Rule> WhileJobRuns = [.. LockReleaseRules, PollingRule];
 
     /// <summary>
-    /// Returns whether a handover is in progress while a job waits for the stopped server's last processes, typically
-    /// the archiver.
+    /// Returns whether a handover is in progress while a job sends WAL, or waits for the stopped server's last
+    /// processes, typically the archiver.
     /// </summary>
-    public static bool IsWaitingForArchiver(NodeView view) =>
-        view.Job?.Spec is JobSpec.Stop stop && stop.IsCheckpointComplete && view.IsConfirmingSwitchover();
+    public static bool IsRunningJob(NodeView view) =>
+        view.Job?.Spec is JobSpec.Stop { IsCheckpointComplete: true } or JobSpec.SendWal
+        && view.IsConfirmingSwitchover();
 
     private static Decision? WaitForServerExit(NodeView view)
     {
@@ -99,9 +105,29 @@ internal static class HandoverRules
         );
     }
 
+    private static Decision? SendMissingWal(NodeView view)
+    {
+        // A switchover has checked that its candidate streams, and returns to this server if it does not confirm.
+        if (GetPendingHandover(view) is not { } handover || !(WillAgentExit(view, handover) || handover.IsFailover))
+        {
+            return null;
+        }
+
+        var awaitsWalSenders = MayStillSendWal(view, handover) && view.IsWithin(TransferDelay, handover.ShutDownAt);
+        if (awaitsWalSenders || IsConfirmed(view, handover))
+        {
+            return null;
+        }
+
+        // Include the members that synchronous mode excludes, so that a manual failover to one of them loses nothing.
+        var recipients = Candidates.GetFailoverTargets(view, handover.Candidate);
+        var end = new WalPosition(handover.Timeline, handover.ShutdownCheckpointEnd);
+        return MissingWal.SendAfterShutdown(view, recipients, end, handover.ShutDownAt ?? default);
+    }
+
     private static Decision? ReleaseUnconfirmedAtShutdown(NodeView view)
     {
-        if (GetPendingHandover(view) is not { } handover || !WillAgentExit(view, handover))
+        if (GetPendingHandover(view) is not { } handover || !WillAgentExit(view, handover) || IsSendingWal(view))
         {
             return null;
         }
@@ -245,9 +271,13 @@ internal static class HandoverRules
     /// <summary>Returns whether the confirmation timeout has expired, or no candidate is left to wait for.</summary>
     private static bool HasTimedOut(NodeView view, Switchover handover)
     {
-        var deadline = handover.ShutDownAt + (JobDecisions.GetStopTimeout(view) ?? DefaultConfirmationTimeout);
+        // A standby reports WAL that was sent only after it has replayed that WAL.
+        var start = Instant.Max(handover.ShutDownAt ?? view.At, view.State.Server.WalSentAt ?? default);
+        var deadline = start + (JobDecisions.GetStopTimeout(view) ?? DefaultConfirmationTimeout);
         return view.At >= deadline || (!view.IsDcsUnavailable() && GetCandidates(view, handover).IsEmpty);
     }
+
+    private static bool IsSendingWal(NodeView view) => view.Job?.Spec is JobSpec.SendWal;
 
     private static bool MayStillSendWal(NodeView view, Switchover handover) =>
         view.IsRunning() && !handover.StreamingMembers.IsEmpty && view.IsWithin(WalSenderTimeout, handover.ShutDownAt);
@@ -273,7 +303,7 @@ internal static class HandoverRules
         };
 
     private static TimeSpan GetPollInterval(NodeView view) =>
-        view.Job is null ? PollInterval : PollIntervalWhileArchiving;
+        view.Job?.Spec is JobSpec.Stop ? PollIntervalWhileArchiving : PollInterval;
 
     private static bool WasPolledRecently(NodeView view, Switchover handover, ImmutableArray<PeerAddress> candidates) =>
         candidates.Any(peer =>
@@ -290,6 +320,9 @@ internal static class HandoverRules
     private static ReleaseLock Release(NodeView view, Switchover handover, Reason reason)
     {
         var facts = reason.Facts with { Node = handover.Candidate, OtherLsn = handover.FinalPosition };
-        return new ReleaseLock(handover.FinalPosition, view.Settings.LoopWait, new Reason(reason.Id, facts));
+        return new ReleaseLock(handover.FinalPosition, view.Settings.LoopWait, new Reason(reason.Id, facts))
+        {
+            IsCleanStop = !view.State.WriteHealth.HasFault,
+        };
     }
 }

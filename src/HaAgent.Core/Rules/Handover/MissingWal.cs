@@ -12,7 +12,7 @@ using HaAgent.Model.Values;
 namespace HaAgent.Core.Rules.Handover;
 
 /// <summary>
-/// Compares the standbys with the WAL of a primary that has stopped uncleanly, and sends them the part that they lack.
+/// Compares the standbys with the WAL of a stopped primary, and sends them the part that they lack.
 /// </summary>
 /// <remarks>
 /// The standby's agent writes what a WAL receiver would have written, so a late or repeated transfer is harmless.
@@ -28,6 +28,12 @@ internal static class MissingWal
     private static readonly TimeSpan ReplayPollInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
+    /// How long after a shutdown the transfer may go on. The whole stop must fit into the time after which a service
+    /// manager kills the agent, which is 90 s by default under systemd.
+    /// </summary>
+    private static readonly TimeSpan ShutdownTransferTime = TimeSpan.FromSeconds(20);
+
+    /// <summary>
     /// Returns the WAL of the leader's primary after an unclean stop. Returns null until every process of the server
     /// has exited and the WAL has been read, and if the data directory might not be the one that the primary ran from.
     /// </summary>
@@ -39,6 +45,21 @@ internal static class MissingWal
         }
 
         return IsCurrentPrimary(view) ? directory.CrashedWal : null;
+    }
+
+    /// <summary>
+    /// Returns the shutdown checkpoint of the leader's primary. Returns null until every process of the server has
+    /// exited and the WAL has been read, and if the shutdown was not clean or was caused by fencing.
+    /// </summary>
+    public static WalPosition? GetShutdownCheckpoint(NodeView view)
+    {
+        if (view.IsRunning() || view.Directory() is not { WalEnd: not null, WasPrimary: true } directory)
+        {
+            return null;
+        }
+
+        var isClean = directory.State == ControlState.ShutDown && !view.State.Server.WasFenced;
+        return isClean && IsCurrentPrimary(view) ? directory.Checkpoint : null;
     }
 
     /// <summary>
@@ -68,17 +89,25 @@ internal static class MissingWal
     /// Returns the candidates that have reported, at or after <paramref name="since"/>, that they are healthy standbys
     /// on the timeline of <paramref name="wal"/>.
     /// </summary>
-    public static ImmutableArray<PolledStandby> GetStandbys(NodeView view, CrashedWal wal, Instant since)
+    public static ImmutableArray<PolledStandby> GetStandbys(NodeView view, CrashedWal wal, Instant since) =>
+        GetStandbys(view, Candidates.GetSwitchoverTargets(view), wal.Final.Timeline, since);
+
+    private static ImmutableArray<PolledStandby> GetStandbys(
+        NodeView view,
+        ImmutableArray<PeerAddress> peers,
+        Timeline timeline,
+        Instant since
+    )
     {
         // A position beyond the end of the local WAL proves that the standby is on another timeline with the same ID.
         var limit = view.Directory()?.WalEnd?.Lsn ?? new Lsn(ulong.MaxValue);
         return
         [
-            .. from peer in Candidates.GetSwitchoverTargets(view)
+            .. from peer in peers
             where Candidates.IsFresh(view, peer.Name, since)
             let status = Candidates.GetReading(view, peer.Name)?.Response as PeerResponse.Answered
             where status is not null && IsHealthyStandby(status)
-            where status.Timeline == wal.Final.Timeline && status.Position <= limit && !Candidates.IsDiverged(status)
+            where status.Timeline == timeline && status.Position <= limit && !Candidates.IsDiverged(status)
             select new PolledStandby(peer, status, view.Cluster?.FindMember(peer.Name)?.WalKey),
         ];
     }
@@ -92,8 +121,8 @@ internal static class MissingWal
     public static bool HasAllWal(PolledStandby standby, CrashedWal wal) => standby.Status.Position >= wal.Final.Lsn;
 
     /// <summary>Returns whether the standby lacks WAL, and would receive and replay that WAL if it were sent.</summary>
-    public static bool CanReceive(PolledStandby standby, CrashedWal wal) =>
-        !HasAllWal(standby, wal) && standby.WalKey is not null && !standby.Status.ReplayPaused;
+    public static bool CanReceive(PolledStandby standby, WalPosition end) =>
+        standby.Status.Position < end.Lsn && standby.WalKey is not null && !standby.Status.ReplayPaused;
 
     /// <summary>
     /// Returns the end of the stopped server's WAL if the requested candidate, or else any candidate, has all of that
@@ -140,7 +169,7 @@ internal static class MissingWal
         var standbys = GetStandbys(view, wal, since);
         if (!WasSent(view) || !server.WasWalTransferUnlimited)
         {
-            return Send(wal, standbys, Instant.Never);
+            return Send(wal.Final, standbys, Instant.Never);
         }
 
         // A standby reports the new position only after it has replayed the WAL that was sent.
@@ -155,6 +184,27 @@ internal static class MissingWal
             Candidates.AreFresh(view, peers, view.At - ReplayPollInterval) || view.State.Peers.PollingSince is not null
             ? new Decision.Wait(ReasonId.SteppingDown, view.At + ReplayPollInterval)
             : new Decision.PollPeers(peers, Candidates.PollTimeout, ReasonId.WriteFaultPollingCandidates);
+    }
+
+    /// <summary>Decides the next step of the one transfer that follows a requested shutdown.</summary>
+    /// <param name="end">The end of the last record.</param>
+    /// <returns>The decision, or null if the transfer is over or none of the members can receive any WAL.</returns>
+    public static Decision? SendAfterShutdown(
+        NodeView view,
+        ImmutableArray<PeerAddress> peers,
+        WalPosition end,
+        Instant stoppedAt
+    )
+    {
+        var deadline = stoppedAt + ShutdownTransferTime;
+        if (!end.Lsn.IsKnown || view.State.Server.WalSentAt >= stoppedAt || view.At >= deadline)
+        {
+            return null;
+        }
+
+        var polling = new Reason(ReasonId.HandoverPollingCandidates, new Facts { OtherLsn = end.Lsn });
+        return Candidates.PollIfStale(view, peers, stoppedAt, polling)
+            ?? Send(end, GetStandbys(view, peers, end.Timeline, stoppedAt), deadline);
     }
 
     /// <summary>Describes the WAL that a release would lose now; null if there is none or it is unknown.</summary>
@@ -180,12 +230,12 @@ internal static class MissingWal
 
     /// <summary>Decides to send the missing WAL.</summary>
     /// <returns>The decision, or null if none of the standbys can receive any.</returns>
-    public static Decision? Send(CrashedWal wal, IEnumerable<PolledStandby> standbys, Instant deadline)
+    public static Decision? Send(WalPosition end, IEnumerable<PolledStandby> standbys, Instant deadline)
     {
         ImmutableArray<WalRecipient> recipients =
         [
             .. from standby in standbys
-            where CanReceive(standby, wal)
+            where CanReceive(standby, end)
             select new WalRecipient(standby.Address, standby.WalKey!, standby.Status.Position),
         ];
         if (recipients.IsEmpty)
@@ -193,7 +243,7 @@ internal static class MissingWal
             return null;
         }
 
-        var reason = new Reason(ReasonId.SendingMissingWal, new Facts { OtherLsn = wal.Final.Lsn });
-        return new Decision.StartJob(new JobSpec.SendWal(recipients, wal.Final, deadline), reason);
+        var reason = new Reason(ReasonId.SendingMissingWal, new Facts { OtherLsn = end.Lsn });
+        return new Decision.StartJob(new JobSpec.SendWal(recipients, end, deadline), reason);
     }
 }

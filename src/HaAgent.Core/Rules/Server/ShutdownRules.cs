@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Rules.Handover;
 using HaAgent.Core.Rules.Sync;
 using HaAgent.Core.State.Server;
@@ -20,7 +21,8 @@ internal static class ShutdownRules
     [
         new("Z10", "During a pause, exit and leave PostgreSQL and the leader lock as they are.", ExitIfPaused),
         new("Z20", "Shut down the primary in order to hand over the leader lock.", StopPrimary),
-        new("Z25", "Release the leader lock at once if there is no primary to hand over.", ReleaseUnusedLock),
+        new("Z22", "Send the members the WAL that they lack if the primary is already stopped.", SendMissingWal),
+        new("Z25", "Release the leader lock if there is no running primary to hand over.", ReleaseUnusedLock),
         new("Z28", "Wait to be removed from the synchronous standbys before stopping.", WaitForSyncRelease),
         new("Z30", "Stop PostgreSQL.", StopServer),
         .. HandoverRules.All,
@@ -55,6 +57,25 @@ internal static class ShutdownRules
         };
     }
 
+    // The agent may be asked to exit in the middle of a restart, or after a crash.
+    private static Decision? SendMissingWal(NodeView view)
+    {
+        var isStoppedPrimary = !view.IsRunning() && MissingWal.IsCurrentPrimary(view);
+        if (!isStoppedPrimary || view.IsConfirmingSwitchover() || view.State.WriteHealth.HasFault)
+        {
+            return null;
+        }
+
+        if (view.Directory()?.WalEnd is not { } walEnd)
+        {
+            return new Wait(ReasonId.ReadingWalEnd);
+        }
+
+        var end = MissingWal.GetShutdownCheckpoint(view) is null ? MissingWal.GetFinalWal(view)?.Final : walEnd;
+        var members = Candidates.GetFailoverTargets(view);
+        return MissingWal.SendAfterShutdown(view, members, end ?? WalPosition.Unknown, MissingWal.GetStopTime(view));
+    }
+
     private static Decision? ReleaseUnusedLock(NodeView view)
     {
         var isUnpromotedReplica = view.IsReplica() && !view.MayBeWritable() && !view.State.Server.IsPromotionIssued;
@@ -64,7 +85,11 @@ internal static class ShutdownRules
             return null;
         }
 
-        return new ReleaseLock(Lsn.Unknown, TimeSpan.MaxValue, ReasonId.ShutdownReleasingLock);
+        var checkpoint = view.State.WriteHealth.HasFault ? null : MissingWal.GetShutdownCheckpoint(view);
+        return new ReleaseLock(checkpoint?.Lsn ?? Lsn.Unknown, TimeSpan.MaxValue, ReasonId.ShutdownReleasingLock)
+        {
+            IsCleanStop = checkpoint is not null,
+        };
     }
 
     private static Decision? WaitForSyncRelease(NodeView view) =>

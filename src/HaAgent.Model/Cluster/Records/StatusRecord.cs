@@ -16,6 +16,12 @@ public static class StatusRecord
     /// <summary>The JSON field for <see cref="ClusterStatus.FinalTimeline"/>. Patroni ignores it.</summary>
     public const string FinalTimelineField = "haagent_final_timeline";
 
+    /// <summary>
+    /// The JSON field for <see cref="ClusterStatus.CleanlyStopped"/>. It is at the top level, so that the next status of
+    /// any primary erases it, also one that runs Patroni.
+    /// </summary>
+    private const string CleanStopField = "haagent_clean_stop";
+
     private static readonly FieldRule OptimeRule = FieldRule.Lsn("optime");
 
     /// <summary>
@@ -37,7 +43,7 @@ public static class StatusRecord
 
         if (problems.ReadObject(key, Validate) is not { } record)
         {
-            return lastGood with { Raw = raw, FinalTimeline = default };
+            return lastGood with { Raw = raw, FinalTimeline = default, CleanlyStopped = default };
         }
 
         var flushed = SlotPositionsRecord.ReadPositions(record.GetField("haagent", "flushed"));
@@ -46,6 +52,7 @@ public static class StatusRecord
             Timeline = record.GetTimeline("haagent", "timeline"),
             Flushed = ClusterStatus.Empty.Flushed.SetItems(flushed.Where(member => member.Value.IsKnown)),
             FinalTimeline = record.GetTimeline(FinalTimelineField),
+            CleanlyStopped = record.GetNodeName(CleanStopField),
             CurrentSite = record.GetText("current_site"),
             Primary = ReadPrimary(record.GetField("haagent")),
             Raw = raw,
@@ -96,13 +103,15 @@ public static class StatusRecord
     /// <param name="finalTimeline">
     /// The timeline on which the primary stopped at <paramref name="optime"/>. Omitted from the JSON if unknown.
     /// </param>
-    public static string WithOptime(string? stored, Lsn optime, Timeline finalTimeline = default)
+    /// <param name="cleanlyStopped">The leader if its primary was shut down cleanly; otherwise none.</param>
+    public static string WithOptime(string? stored, Lsn optime, Timeline finalTimeline = default, NodeName cleanlyStopped = default)
     {
         var old = JsonInput.Parse(stored);
         var record = new JsonObject
         {
             ["optime"] = optime.Value,
             [FinalTimelineField] = finalTimeline.IsKnown ? finalTimeline.Value : null,
+            [CleanStopField] = cleanlyStopped.IsNone ? null : cleanlyStopped.Value,
             ["slots"] = old.CopyField("slots"),
             ["retain_slots"] = old.CopyField("retain_slots"),
             ["current_site"] = old.CopyField("current_site"),

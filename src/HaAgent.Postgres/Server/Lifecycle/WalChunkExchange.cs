@@ -1,11 +1,12 @@
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
+using HaAgent.Postgres.Server.Control;
 using HaAgent.Postgres.Server.Monitoring;
 using HaAgent.Postgres.Wal.Files;
 
 namespace HaAgent.Postgres.Server.Lifecycle;
 
-/// <summary>Reads the last WAL of a crashed primary, and makes a running standby replay such WAL.</summary>
+/// <summary>Reads the last WAL of a stopped primary, and makes a running standby replay such WAL.</summary>
 /// <remarks>
 /// A standby that cannot stream looks for WAL in <c>pg_wal</c>. See "Standby Server Operation" in the PostgreSQL
 /// manual.
@@ -21,7 +22,7 @@ internal sealed class WalChunkExchange(ServerContext context, ServerMonitor moni
     public async Task<WalChunk?> ReadAsync(WalPosition start, Lsn finalLsn)
     {
         var reading = context.Readings.Latest;
-        if (reading.IsRunning || reading.Directory is not DataDirectory.Initialized directory)
+        if (reading.Directory is not DataDirectory.Initialized directory)
         {
             return null;
         }
@@ -29,7 +30,7 @@ internal sealed class WalChunkExchange(ServerContext context, ServerMonitor moni
         try
         {
             return await context.Disk.RunAsync(
-                () => WalChunkFiles.Read(context.DataDirectory, directory.SystemIdentifier, start, finalLsn),
+                () => MayWriteWal(reading) ? null : WalChunkFiles.Read(context.DataDirectory, directory.SystemIdentifier, start, finalLsn),
                 DiskTimeout
             );
         }
@@ -51,6 +52,10 @@ internal sealed class WalChunkExchange(ServerContext context, ServerMonitor moni
 
             return null;
         });
+
+    /// <summary>After the shutdown checkpoint, only the archiver and the WAL senders can still be running.</summary>
+    private bool MayWriteWal(PostgresReading reading) =>
+        reading.IsRunning && PgControlFile.Read(context.DataDirectory).State != ControlState.ShutDown;
 
     private void Append(WalChunk chunk)
     {

@@ -412,6 +412,6 @@ internal static class CrashHandoverExamples
             .AfterJob(new JobSpec.SendWal([], new(new(1), new(Final)), Instant.Never), result, at)
             .With(view => view with { At = at });
 
-    private static Given AfterJob(this Given given, JobSpec job, JobResult result, Instant at) =>
+    internal static Given AfterJob(this Given given, JobSpec job, JobResult result, Instant at) =>
         given.WithState(s => s.Apply(new JobEnded(job, result, HaSettings.Default, at)));
 }

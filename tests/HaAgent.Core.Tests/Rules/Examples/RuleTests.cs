@@ -14,6 +14,7 @@ public class RuleTests
         .. FencingAndRenewalExamples.All,
         .. RequestAndJobExamples.All,
         .. ShutdownAndHandoverExamples.All,
+        .. CleanStopExamples.All,
         .. RestartAndReinitExamples.All,
         .. HoldExamples.All,
         .. DataDirectoryExamples.All,
