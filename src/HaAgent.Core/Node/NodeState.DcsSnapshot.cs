@@ -19,9 +19,10 @@ public sealed partial record NodeState
 
         var cluster = reading.Cluster;
 
+        var joined = cluster.HasValidInitialize || view.HasLease() ? Dcs.WithJoined() : Dcs;
         var state = this with
         {
-            Dcs = cluster.HasValidInitialize || view.HasLease() ? Dcs.WithJoined() : Dcs,
+            Dcs = joined.WithPause(cluster, view.IsPaused()),
             Failsafe = Failsafe.WithSnapshot(
                 cluster,
                 view.Self,

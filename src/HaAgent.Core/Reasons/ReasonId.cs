@@ -193,6 +193,7 @@ public enum ReasonId
     SyncStateUnproven,
     StillReceivingWal,
     PrimaryMayBeRunning,
+    PrimaryMissedResume,
     NewerHistoryKept,
     ReplayingBeforePromotion,
     ReplayCanceled,

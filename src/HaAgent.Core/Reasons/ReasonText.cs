@@ -352,6 +352,8 @@ public static class ReasonText
             StillReceivingWal => $"refusing to become primary: {facts.Text} still accepts writes or sends WAL",
             PrimaryMayBeRunning =>
                 $"refusing to become primary: {facts.Text} does not report its role, and may not have been fenced",
+            PrimaryMissedResume =>
+                $"refusing to become primary: {facts.Text} may not know that the pause has ended, so its PostgreSQL may still accept writes",
             NewerHistoryKept =>
                 $"the local history on timeline {facts.LocalTimeline} may be newer than the leader's, so it is neither rewound nor removed",
             StandbyConfigLost =>

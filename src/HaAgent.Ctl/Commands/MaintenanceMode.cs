@@ -9,6 +9,7 @@ using HaAgent.Diagnostics.Events;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using HaAgent.Platform.Http;
 
 namespace HaAgent.Ctl.Commands;
@@ -54,6 +55,7 @@ internal static class MaintenanceMode
         else
         {
             ReportSuccess(context, pause);
+            WarnOfAbsentLeader(context, cluster, pause);
         }
     }
 
@@ -127,11 +129,17 @@ internal static class MaintenanceMode
         var retryTimeout = (int)(config.Settings ?? HaSettings.Default).RetryTimeout.TotalSeconds;
         var timeout = config.LoopWaitSeconds + (context.IsPatronictl ? 0 : retryTimeout);
         string[] remaining = [];
+        var cluster = before;
         for (var second = 0; second <= timeout; second++)
         {
-            var cluster = await context.Dcs.ReadAsync();
+            cluster = await context.Dcs.ReadAsync();
             var lagging = cluster.Members.Where(member => member.ApiUrl is not null && member.Pause != pause);
             remaining = [.. lagging.Select(member => member.Name.Value)];
+            if (!pause && !context.IsPatronictl && FindAbsentLeader(cluster) is { } absent)
+            {
+                remaining = [.. remaining, absent.Value];
+            }
+
             if (remaining.Length == 0)
             {
                 ReportSuccess(context, pause);
@@ -145,7 +153,22 @@ internal static class MaintenanceMode
         context.Terminal.WriteLine(
             $"{string.Join(", ", remaining)} members didn't recognized pause state after {timeout} seconds"
         );
+        WarnOfAbsentLeader(context, cluster, pause);
         context.MarkFailed();
+    }
+
+    /// <summary>Returns the last leader if it has applied the pause, and has lost its member key since.</summary>
+    private static NodeName? FindAbsentLeader(ClusterState cluster) =>
+        cluster.Status.Paused is { } leader && cluster.FindMember(leader.Name) is null ? leader.Name : null;
+
+    private static void WarnOfAbsentLeader(CtlContext context, ClusterState cluster, bool pause)
+    {
+        if (!pause && FindAbsentLeader(cluster) is { } absent)
+        {
+            context.Log.Hint(
+                $"The last leader, {absent}, has lost its lease in the pause, and may still accept writes. If no member is elected, make sure that its PostgreSQL is stopped, and run the failover command"
+            );
+        }
     }
 
     private static void ReportSuccess(CtlContext context, bool pause) =>

@@ -115,7 +115,7 @@ internal static class ConditionText
         // A manual failover overrides the conditions of this kind.
         if (
             rule.Method == ElectionRules.WaitIfDataIsOutdated
-            || reason.Id is ReasonId.PrimaryMayBeRunning or ReasonId.QuorumNotReached or ReasonId.RecordTooNew
+            || reason.Id is ReasonId.PrimaryMayBeRunning or ReasonId.PrimaryMissedResume or ReasonId.QuorumNotReached or ReasonId.RecordTooNew
         )
         {
             return ConditionKind.OutdatedData;
@@ -169,6 +169,11 @@ internal static class ConditionText
             ),
             ReasonId.StillReceivingWal => ("previous primary", StillWrites, "stopped on its host"),
             ReasonId.PrimaryMayBeRunning => ("previous primary", "may not have been fenced", "stopped on its host"),
+            ReasonId.PrimaryMissedResume => (
+                "previous primary",
+                $"{facts.Node} has not responded since the pause ended, and is not fenced in a pause",
+                "stopped or in recovery, or a manual failover"
+            ),
             ReasonId.LeaseExpiredEarly => (
                 "revoked lease",
                 $"{facts.Node} may rely on it for another {FormatSeconds(facts.Remaining)}",

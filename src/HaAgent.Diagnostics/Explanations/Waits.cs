@@ -40,6 +40,13 @@ internal static class Waits
         _ => AdviceCommands.StartAgent()
     );
 
+    public static readonly WaitEnd.Operator MissedResume = new(
+        "The previous primary has not responded since a pause ended",
+        "A primary is not fenced in a pause, so it may still accept writes although its lease has expired",
+        "Reconnect its host. Or make sure that its PostgreSQL is stopped, and then fail over.",
+        commands => commands.Failover()
+    );
+
     public static readonly WaitEnd.Operator UnlistedInFailsafe = new(
         "The remaining members are not listed in /failsafe",
         "The previous leader may still accept writes in failsafe mode, which depends only on the listed members",
@@ -103,6 +110,7 @@ internal static class Waits
         MissingCommits,
         FaultyPrimary,
         UnfencedPrimary,
+        MissedResume,
         UnlistedInFailsafe,
         FormerStandbyCluster,
         NewerFormat,
@@ -214,6 +222,7 @@ internal static class Waits
             or PeerHasMoreWal => MissingCommits,
             WriteFaultWithoutCandidate or WriteFaultFailoverDisabled => FaultyPrimary,
             StillReceivingWal or PrimaryMayBeRunning => UnfencedPrimary,
+            PrimaryMissedResume => MissedResume,
             StandbyConfigLost => FormerStandbyCluster,
             RecordTooNew => NewerFormat,
             DcsAbandoned => ReplacedDcs,

@@ -34,6 +34,11 @@ public sealed record ClusterStatus(
     public NodeName CleanlyStopped { get; init; }
 
     /// <summary>
+    /// The last leader if it has applied a pause, and has not held a lease since that pause ended; otherwise null.
+    /// </summary>
+    public PausedLeader? Paused { get; init; }
+
+    /// <summary>
     /// The primary that wrote the key; null if it runs Patroni. Unlike the member key, this outlasts the lease.
     /// </summary>
     public ServerAddress? Primary { get; init; }

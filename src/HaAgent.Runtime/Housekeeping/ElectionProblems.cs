@@ -71,7 +71,7 @@ internal static class ElectionProblems
         return isUnreachable && !Eligibility.IsManualFailoverCandidate(view)
             ? ElectionBlocked.Critical(
                 $"the switchover waits, because {writer.Description} does not respond and is not fenced during a pause",
-                "Make sure that its PostgreSQL is stopped. Then fail over, or resume the cluster.",
+                "Make sure that its PostgreSQL is stopped. Then fail over.",
                 new AdviceCommands(view.Scope, FindMemberWithMostWal(view)).Failover()
             )
             : Report(view, ElectionBlocked, writer.ToReason(view.At), view.Self);
@@ -103,8 +103,9 @@ internal static class ElectionProblems
     /// </summary>
     private static Reason? FindImmediateObstacle(NodeView view)
     {
-        var writer = OtherWriters.FindObstacle(view, ElectionRules.GetWriterCheck(view));
-        var needsOperator = writer?.IsUnfenced == true || writer?.Evidence == WriterEvidence.RejectsQuery;
+        var writer = OtherWriters.FindLastingObstacle(view, ElectionRules.GetWriterCheck(view));
+        var needsOperator =
+            writer is { IsUnfenced: true } or { Evidence: WriterEvidence.RejectsQuery or WriterEvidence.MissedResume };
         return NewerRecords.Check(view)
             ?? Eligibility.CheckData(view)
             ?? (needsOperator ? writer?.ToReason(view.At) : null);
@@ -113,7 +114,8 @@ internal static class ElectionProblems
     /// <summary>Returns the member that the operator's command should name; null if that is not known yet.</summary>
     private static NodeName? GetMemberForAdvice(NodeView view, Reason obstacle)
     {
-        if (Waits.FindEnd(obstacle.Id) != Waits.MissingCommits)
+        var end = Waits.FindEnd(obstacle.Id);
+        if (end != Waits.MissingCommits && end != Waits.MissedResume)
         {
             return obstacle.Id == ReasonId.NotListedInFailsafe ? GetMemberToForget(view) : view.Self;
         }

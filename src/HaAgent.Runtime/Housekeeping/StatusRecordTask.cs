@@ -1,4 +1,5 @@
 using HaAgent.Core.Node;
+using HaAgent.Core.Rules.EarlyTakeover;
 using HaAgent.Core.State.Sync;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Cluster.Records;
@@ -9,7 +10,8 @@ namespace HaAgent.Runtime.Housekeeping;
 
 /// <summary>
 /// Publishes the leader's WAL and slot positions in <c>/status</c>, once per <c>loop_wait</c> if they have changed. A
-/// new logical slot is published at once, because the replicas copy only published slots.
+/// new logical slot is published at once, because the replicas copy only published slots. So are the start and the end
+/// of a pause.
 /// </summary>
 internal static class StatusRecordTask
 {
@@ -18,8 +20,46 @@ internal static class StatusRecordTask
 
     public static HousekeepingTask? GetIfDue(NodeView view)
     {
-        var isLeaderWithoutJob = view.HasLease() && view.HasLeaderKey() && view.Job is null;
-        if (!isLeaderWithoutJob || view.Sql() is not { Position.IsKnown: true } sql)
+        if (!view.HoldsLock() || view.Job is not null)
+        {
+            return null;
+        }
+
+        var stored = view.Cluster!.Status; // A leader key implies that the DCS was read.
+        var pause = GetPause(view, stored.Paused);
+        var json = GetPositionsIfDue(view);
+        if (json is null ? pause != stored.Paused : pause?.Name == view.Self)
+        {
+            json = StatusRecord.WithPause(json ?? stored.Raw, pause);
+        }
+
+        return json is null || json == stored.Raw ? null : new HousekeepingTask.WriteStatus(json);
+    }
+
+    /// <summary>Returns the value of <see cref="ClusterStatus.Paused"/> that this leader must publish.</summary>
+    /// <remarks>The record of another member remains until this node publishes the positions of a primary.</remarks>
+    private static PausedLeader? GetPause(NodeView view, PausedLeader? stored)
+    {
+        if (!view.IsPaused())
+        {
+            return stored?.Name == view.Self ? null : stored;
+        }
+
+        if (!view.MayBeWritable())
+        {
+            return stored;
+        }
+
+        var commitsWait =
+            view.Sql() is { InRecovery: false } sql
+            && EarlyTakeoverPolicy.FindCommitObstacle(view, sql, view.Cluster!.Sync) is null;
+        return new PausedLeader(view.Self, commitsWait);
+    }
+
+    /// <summary>Returns the JSON with the current positions; null if none are known or the write is not due.</summary>
+    private static string? GetPositionsIfDue(NodeView view)
+    {
+        if (view.Sql() is not { Position.IsKnown: true } sql)
         {
             return null;
         }
@@ -48,7 +88,7 @@ internal static class StatusRecordTask
 
         var flushed = GetFlushedLsns(view, sql, cluster, isSameTimeline ? cluster.Status.Flushed : []);
         var retained = view.State.Housekeeping.RetainedSlots.Keys;
-        var json = StatusRecord.Write(
+        return StatusRecord.Write(
             sql.Position,
             SlotPositions.GetPublished(view, sql),
             retained,
@@ -57,7 +97,6 @@ internal static class StatusRecordTask
             view.Site ?? cluster.Status.CurrentSite,
             new ServerAddress(view.Self, cluster.LeaderMember?.ConnUrl)
         );
-        return json == cluster.Status.Raw ? null : new HousekeepingTask.WriteStatus(json);
     }
 
     private static bool HasUnpublishedLogicalSlot(NodeView view, SqlReading.Answered sql) =>

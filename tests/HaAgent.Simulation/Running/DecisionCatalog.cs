@@ -209,7 +209,7 @@ internal static class DecisionCatalog
         .. Kinds<JobSpec.StartReplica>(WriteGateRequiresPromotion),
         .. Kinds<Decision.Fence>(PromotionStalled),
         .. Kinds<Decision.Wait>(PromotionKeepsFailing, LeaseExpiredEarly),
-        .. Kinds<Decision.Wait>(BehindStoppedLeader),
+        .. Kinds<Decision.Wait>(BehindStoppedLeader, PrimaryMissedResume),
     ];
 
     /// <summary>

@@ -35,7 +35,7 @@ internal static class EarlyTakeoverPolicy
                 ?? Member.EarlyTakeoverReady;
         }
 
-        return IsRequiredStandby(view) && cluster.Sync.Leader == cluster.LeaderName
+        return SyncElection.IsRequiredStandby(view, view.Self) && cluster.Sync.Leader == cluster.LeaderName
             ? EarlyTakeoverObstacles.FindClusterObstacle(view)
                 ?? EarlyTakeoverObstacles.FindStandbyObstacle(view)
                 ?? Member.EarlyTakeoverReady
@@ -63,22 +63,11 @@ internal static class EarlyTakeoverPolicy
     public static bool IsCandidate(NodeView view) =>
         view.HasOtherLeader() && HasConsent(view.Cluster) && GetStatus(view) == Member.EarlyTakeoverReady;
 
-    /// <summary>Returns whether the leader in <c>/sync</c> can acknowledge no commit without this node.</summary>
-    public static bool IsRequiredStandby(NodeView view)
-    {
-        if (!SyncElection.IsSyncKeyBinding(view) || view.Cluster?.Sync is not { } sync)
-        {
-            return false;
-        }
-
-        return sync.Quorum == 0 && sync.Voters.Contains(view.Self.Value, StringComparer.OrdinalIgnoreCase);
-    }
-
     /// <summary>Returns whether this node has deposed a leader that can acknowledge no commit without it.</summary>
     /// <remarks>A successor without another member replaces <c>/sync</c> even before its promotion.</remarks>
     public static bool HasTakenOver(NodeView view) =>
         view.State.Leadership.Origin == LockOrigin.EarlyTakeover
-        && (IsRequiredStandby(view) || view.Cluster?.Sync.Leader == view.Self);
+        && (SyncElection.IsRequiredStandby(view, view.Self) || view.Cluster?.Sync.Leader == view.Self);
 
     /// <summary>Returns the member to probe: the leader, or on the leader, its synchronous standby.</summary>
     public static Member? FindProbedMember(NodeView view)

@@ -57,7 +57,10 @@ internal static class ElectionRules
             AcquireAfterStandbySwitchover
         ),
         new("R70", "Collect the WAL positions of the other candidates.", CollectPeerPositions),
-        new("R72", "Wait while another server may accept writes.", WaitForOtherWriters),
+        new("R72", "Wait while another server may accept writes.", WaitForOtherWriters)
+        {
+            FindAllReasons = FindOtherWriter,
+        },
         new(
             "R73",
             "If this node lacks WAL of a leader that released the lock, wait up to one ttl for unreachable candidates.",
@@ -189,6 +192,9 @@ internal static class ElectionRules
             ? Candidates.PollOthers(view)
             : new Wait(other.ToReason(view.At), Instant.Min(other.Until ?? Instant.Never, GetRecheckTime(view)));
     }
+
+    private static IEnumerable<Reason> FindOtherWriter(NodeView view) =>
+        OtherWriters.FindLastingObstacle(view, GetWriterCheck(view)) is { } other ? [other.ToReason(view.At)] : [];
 
     internal static WriterCheck GetWriterCheck(NodeView view)
     {

@@ -53,6 +53,22 @@ internal static class OtherWriters
             .Where(found => !found.CannotWrite && !Overrides(check, found.Evidence, found.Member == leader))
             .MinBy(found => found.Evidence);
 
+    /// <summary>Like <see cref="FindObstacle"/>, for a report that must not change with each repeated poll.</summary>
+    public static WriterAssessment? FindLastingObstacle(NodeView view, WriterCheck check)
+    {
+        var found = FindObstacle(view, check);
+        if (found is not { Evidence: NotPolled } || Overrides(check, MissedResume, isLeader: false))
+        {
+            return found;
+        }
+
+        var lastState = view.State.Peers.Servers.GetValueOrDefault(found.Member)?.State;
+        var wasRoleUnknown = lastState is RemoteServerState.Unreachable or RemoteServerState.Rejected;
+        return wasRoleUnknown && PausedPrimary.MayKeepWriting(view, found.Member)
+            ? found with { Evidence = MissedResume }
+            : found;
+    }
+
     /// <summary>Assesses every other member that this node knows of, in the order of their names.</summary>
     public static IEnumerable<WriterAssessment> Assess(NodeView view)
     {
@@ -204,6 +220,7 @@ internal static class OtherWriters
             _ when view.At < leaseEnd && !staysStopped => LeaseEndedEarly,
             RemoteServerState.Rejected when isConnected => RejectsQuery,
             _ when hasExited => Stopped,
+            _ when PausedPrimary.MayKeepWriting(view, name) => MissedResume,
             _ => view.IsPaused() && view.IsLeaderless() ? NotFencedInPause : NoLease,
         };
         return new(name, evidence, Until: evidence == LeaseEndedEarly ? leaseEnd : null);

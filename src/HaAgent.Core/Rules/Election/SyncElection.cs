@@ -40,6 +40,12 @@ internal static class SyncElection
     public static bool MayLackCommits(NodeView view, NodeName name) =>
         IsSyncKeyBinding(view) && view.Cluster?.Sync is { Quorum: 0 } sync && !sync.Lists(name);
 
+    /// <summary>Returns whether the leader in <c>/sync</c> can acknowledge no commit without a member.</summary>
+    public static bool IsRequiredStandby(NodeView view, NodeName name) =>
+        IsSyncKeyBinding(view)
+        && view.Cluster?.Sync is { Quorum: 0 } sync
+        && sync.Voters.Contains(name.Value, StringComparer.OrdinalIgnoreCase);
+
     /// <summary>
     /// Returns whether the given members include enough synchronous standbys to elect one of them without the vote of
     /// the current leader.

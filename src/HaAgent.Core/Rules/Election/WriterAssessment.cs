@@ -28,6 +28,7 @@ internal sealed record WriterAssessment(NodeName Member, WriterEvidence Evidence
             WriterEvidence.DcsRolledBack => ReasonId.WaitingForReclaim,
             _ when NeedsPoll => ReasonId.WaitingForPeers,
             WriterEvidence.LeaseEndedEarly => ReasonId.LeaseExpiredEarly,
+            WriterEvidence.MissedResume => ReasonId.PrimaryMissedResume,
             _ => IsUnfenced ? ReasonId.StillReceivingWal : ReasonId.PrimaryMayBeRunning,
         };
         return new Reason(

@@ -23,6 +23,9 @@ internal enum WriterEvidence
     RejectsQuery,
     NotFencedInPause,
 
+    /// <summary>The member may not know that a pause has ended.</summary>
+    MissedResume,
+
     // The member cannot write.
     InRecovery,
     Stopped,

@@ -43,6 +43,12 @@ public sealed record DcsState
     /// <summary>When this node last saw a member become the leader; null if it has not.</summary>
     public Instant? LeaderChangedAt { get; internal init; }
 
+    /// <summary>
+    /// Whether the last leader may have applied a pause that <see cref="ClusterStatus.Paused"/> does not record, for
+    /// example because it runs Patroni.
+    /// </summary>
+    public bool HasUnrecordedPause { get; private init; }
+
     /// <summary>When this node last saw a timeline ID being reserved; null if it has not.</summary>
     public Instant? TimelineReservedAt { get; private init; }
 
@@ -98,6 +104,21 @@ public sealed record DcsState
             TimelineReservedAt = cluster.Timelines.Highest == previous.Timelines.Highest ? TimelineReservedAt : at,
             RequestChangedAt = cluster.Failover == previous.Failover ? RequestChangedAt : at,
         };
+    }
+
+    /// <summary>Updates <see cref="HasUnrecordedPause"/>. Call it before <see cref="WithLeader"/>.</summary>
+    internal DcsState WithPause(ClusterState cluster, bool isPaused)
+    {
+        var recorded = cluster.Status.Paused;
+        if (cluster.Leader is null)
+        {
+            // A leader that this node has seen lose the lock before the pause has been fenced.
+            var mayBeMissing = recorded is null && LastWithLeader is null or { Status.Paused: not null };
+            return this with { HasUnrecordedPause = HasUnrecordedPause || (isPaused && mayBeMissing) };
+        }
+
+        var leaderPauses = isPaused || (cluster.FindMember(cluster.LeaderName)?.Pause ?? HasUnrecordedPause);
+        return this with { HasUnrecordedPause = leaderPauses && recorded?.Name != cluster.LeaderName };
     }
 
     internal DcsState WithoutFormerLeader() => this with { LastWithLeader = null, Loss = null };

@@ -22,6 +22,9 @@ public static class StatusRecord
     /// </summary>
     private const string CleanStopField = "haagent_clean_stop";
 
+    /// <summary>The JSON field for <see cref="ClusterStatus.Paused"/>.</summary>
+    private const string PausedField = "haagent_paused";
+
     private static readonly FieldRule OptimeRule = FieldRule.Lsn("optime");
 
     /// <summary>
@@ -53,6 +56,7 @@ public static class StatusRecord
             Flushed = ClusterStatus.Empty.Flushed.SetItems(flushed.Where(member => member.Value.IsKnown)),
             FinalTimeline = record.GetTimeline(FinalTimelineField),
             CleanlyStopped = record.GetNodeName(CleanStopField),
+            Paused = ReadPause(record.GetField(PausedField)),
             CurrentSite = record.GetText("current_site"),
             Primary = ReadPrimary(record.GetField("haagent")),
             Raw = raw,
@@ -119,6 +123,27 @@ public static class StatusRecord
         };
         return JsonText.Compact(record.WithoutNulls());
     }
+
+    /// <summary>Returns a record with <see cref="ClusterStatus.Paused"/> set or removed.</summary>
+    /// <returns>The JSON, or null if <paramref name="stored"/> is not a JSON object.</returns>
+    public static string? WithPause(string? stored, PausedLeader? pause)
+    {
+        if (JsonInput.ToNode(JsonInput.Parse(stored)) is not JsonObject record)
+        {
+            return null;
+        }
+
+        record.Remove(PausedField);
+        if (pause is not null)
+        {
+            record[PausedField] = new JsonObject { ["leader"] = pause.Name.Value, ["commits_wait"] = pause.CommitsWait };
+        }
+
+        return JsonText.Compact(record);
+    }
+
+    private static PausedLeader? ReadPause(JsonElement pause) =>
+        pause.GetNodeName("leader") is { IsNone: false } name ? new(name, pause.IsTrue("commits_wait")) : null;
 
     private static ServerAddress? ReadPrimary(JsonElement extension) =>
         extension.GetNodeName("primary") is { IsNone: false } name ? new(name, extension.GetText("conn_url")) : null;

@@ -21,6 +21,7 @@ public class RuleTests
         .. StoppedServerExamples.All,
         .. CrashHandoverExamples.All,
         .. PrimaryAndPauseExamples.All,
+        .. ResumeExamples.All,
         .. ReplicaExamples.All,
         .. LogicalSlotExamples.All,
         .. StandbyClusterExamples.All,
