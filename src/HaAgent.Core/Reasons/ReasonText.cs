@@ -181,6 +181,8 @@ public static class ReasonText
             RequestNamesSelf => $"{facts.Text}: I am already the leader, no need to {facts.Text}",
             RequestHasNoHealthyCandidate => $"{facts.Text}: no healthy members found, {facts.Text} is not possible",
             RequestWouldLoseSlots => $"{facts.Text}",
+            FailoverWouldLoseWal =>
+                $"failover is not possible: {facts.Node} has WAL that {facts.Text} lacks ({facts.Node} is at {facts.OtherLsn}, {facts.Text} at {facts.LocalLsn}). Choose a member that has this WAL, or accept its loss with --allow-data-loss (REST API: allow_data_loss)",
             RequestCandidateChosenInSite => $"switchover: choosing {facts.Node} in site {facts.Text}",
             RequestCandidateChosen =>
                 $"switchover: choosing {facts.Node}, because other members lag in replay or may lack logical slots",

@@ -2,6 +2,8 @@ using HaAgent.Core.State.Requests;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Members;
+using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Ctl.Commands;
@@ -9,6 +11,12 @@ namespace HaAgent.Ctl.Commands;
 /// <summary><c>failover</c>: promotes a given member, even if the cluster has no leader.</summary>
 internal sealed class FailoverCommand : CtlCommand
 {
+    private static readonly OptionSpec AllowDataLoss = new(
+        ["--allow-data-loss"],
+        OptionKind.Flag,
+        "Fail over even if another member has more WAL than the candidate."
+    );
+
     public override CommandSpec Spec { get; } =
         new(
             "failover",
@@ -18,6 +26,7 @@ internal sealed class FailoverCommand : CtlCommand
                 CommonOptions.Group,
                 CommonOptions.Site,
                 LeaderChange.CandidateOption,
+                AllowDataLoss,
                 DryRunReport.Option,
                 CommonOptions.Force,
                 CommonOptions.Reason,
@@ -30,6 +39,8 @@ internal sealed class FailoverCommand : CtlCommand
             [
                 "Use this command when the cluster has no leader or a switchover is not possible. If the leader is "
                     + "healthy, use switchover instead.",
+                "The failover is refused while another running member that could be promoted has more WAL than the "
+                    + "candidate will have. --force does not override that.",
             ],
             Examples =
             [
@@ -48,7 +59,7 @@ internal sealed class FailoverCommand : CtlCommand
                 throw new CtlException("A failover needs a specific candidate. Name it with --candidate.");
             }
 
-            await DryRunReport.RunAsync(args, context, new OperatorRequest.Failover(new NodeName(name)));
+            await DryRunReport.RunAsync(args, context, new OperatorRequest.Failover(new NodeName(name), args.Has(AllowDataLoss)));
             return;
         }
 
@@ -57,6 +68,8 @@ internal sealed class FailoverCommand : CtlCommand
         var change = await LeaderChange.BeginAsync(context, "failover", site);
         var candidate = await change.GetCandidateAsync()
             ?? throw new CtlException("Failover could be performed only to a specific candidate");
+        change.AllowDataLoss = args.Has(AllowDataLoss);
+        await CheckWalAsync(context, change, candidate);
         change.WarnOfSlotLoss(candidate);
 
         if (IsAsynchronous(change, candidate))
@@ -70,6 +83,27 @@ internal sealed class FailoverCommand : CtlCommand
         await change.ConfirmAsync(scheduledAt: null);
 
         await change.SubmitAsync(leader: null, candidate, scheduledAt: null);
+    }
+
+    /// <summary>
+    /// Refuses to discard the WAL of another member. The client checks that too, because the request may go to Patroni,
+    /// or straight to the DCS if the leader is unreachable.
+    /// </summary>
+    /// <exception cref="CtlException">Another member has more WAL, and the operator has not allowed its loss.</exception>
+    private static async Task CheckWalAsync(CtlContext context, LeaderChange change, string candidate)
+    {
+        if (change.AllowDataLoss)
+        {
+            return;
+        }
+
+        // A running leader checks the request itself, and first waits for a candidate that is reconnecting.
+        var survey = await MemberSurvey.CollectAsync(context, change.Cluster);
+        var leaderChecks = survey.LeaderPosition.IsKnown && change.Cluster.LeaderMember is { RunsHaAgent: true };
+        if (!leaderChecks && DryRun.FindDiscardedWal(survey, new NodeName(candidate)) is { } refusal)
+        {
+            throw new CtlException(refusal);
+        }
     }
 
     /// <summary>

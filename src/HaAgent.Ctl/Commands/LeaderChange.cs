@@ -31,6 +31,9 @@ internal sealed class LeaderChange(CtlContext context, string action, ClusterSta
     /// <summary>Whether the operator accepts a candidate that lacks copies of the permanent logical slots.</summary>
     public bool AllowSlotLoss { get; set; }
 
+    /// <summary>Whether the operator accepts a candidate that has less WAL than another member.</summary>
+    public bool AllowDataLoss { get; set; }
+
     /// <summary>Reads the cluster from the DCS and prints the member table.</summary>
     /// <param name="action"><c>switchover</c> or <c>failover</c>.</param>
     /// <param name="site">The site of the candidates; null for any.</param>
@@ -144,6 +147,7 @@ internal sealed class LeaderChange(CtlContext context, string action, ClusterSta
             Site = candidate is null ? site : null,
             ScheduledAt = scheduledAt,
             AllowSlotLoss = AllowSlotLoss,
+            AllowDataLoss = AllowDataLoss,
         };
         return new LeaderChangeSender(context, Cluster, Config, request).SendAsync();
     }

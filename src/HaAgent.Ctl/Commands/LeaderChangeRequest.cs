@@ -18,4 +18,7 @@ internal sealed record LeaderChangeRequest(string Action, Member? Leader, string
 
     /// <inheritdoc cref="LeaderChange.AllowSlotLoss"/>
     public bool AllowSlotLoss { get; init; }
+
+    /// <inheritdoc cref="LeaderChange.AllowDataLoss"/>
+    public bool AllowDataLoss { get; init; }
 }

@@ -58,6 +58,7 @@ internal sealed class LeaderChangeSender(
             ["leader"] = request.Leader?.Name.Value,
             ["scheduled_at"] = request.ScheduledAt is { } time ? IsoTime.Format(time) : null,
             [FailoverRecord.AllowSlotLoss] = JsonText.Flag(request.AllowSlotLoss),
+            [FailoverRecord.AllowDataLoss] = JsonText.Flag(request.AllowDataLoss),
         }.WithoutNulls(except: "candidate");
         var member = _cluster.LeaderMember
             ?? _cluster.FindMember(new NodeName(request.Candidate ?? ""))
@@ -153,7 +154,8 @@ internal sealed class LeaderChangeSender(
             new NodeName(request.Candidate ?? ""),
             request.ScheduledAt,
             request.AllowSlotLoss,
-            request.Site
+            request.Site,
+            request.AllowDataLoss
         );
         await context.Dcs.WriteOrFailAsync(DcsRecord.Failover, value, expected: null, $"the {request.Action} request");
 
@@ -169,12 +171,21 @@ internal sealed class LeaderChangeSender(
     /// <summary>Polls the DCS, because no member reports the result of a request that was written there.</summary>
     private async Task WaitForNewLeaderAsync()
     {
+        var previous = _cluster.LeaderName;
         for (var waited = TimeSpan.Zero; waited < RequestTimeout; waited += PollInterval)
         {
             await context.SleepAsync(PollInterval);
             _cluster = await context.Dcs.ReadAsync();
             if (request.Successors.Contains(_cluster.LeaderName))
             {
+                return;
+            }
+
+            if (!_cluster.IsUnlocked && _cluster.LeaderName != previous && !_cluster.Failover.IsPresent)
+            {
+                context.MarkFailed(
+                    $"The {request.Action} has not taken place: {_cluster.LeaderName} was elected instead. The events command shows why."
+                );
                 return;
             }
         }

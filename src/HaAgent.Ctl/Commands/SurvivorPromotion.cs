@@ -70,7 +70,7 @@ internal sealed class SurvivorPromotion(CtlContext context)
         if (cluster.IsUnlocked)
         {
             // An agent ignores a request that it finds at its start in a replaced DCS, so write it again each time.
-            var request = FailoverRecord.Write(NodeName.None, name, scheduledAt: null);
+            var request = FailoverRecord.Write(NodeName.None, name, scheduledAt: null, allowDataLoss: true);
             await context.Dcs.WriteAsync(DcsRecord.Failover, request, cluster.Failover.Version);
         }
 

@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using HaAgent.Core.Node;
+using HaAgent.Core.Rules.Election;
 using HaAgent.Core.Rules.Slots;
 using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Requests;
@@ -93,6 +95,16 @@ public sealed class DryRun
         }
     }
 
+    /// <summary>Returns why a manual failover would discard WAL that another member has; null if it would not.</summary>
+    public static string? FindDiscardedWal(ClusterSurvey survey, NodeName candidate)
+    {
+        var view = ReconstructedView.CreateAfterPoll(
+            survey,
+            survey.LeaderPosition.IsKnown ? survey.Cluster.LeaderName : candidate
+        );
+        return FailoverLoss.Find(view, candidate) is { } loss ? view.Describe(loss) : null;
+    }
+
     /// <param name="request">A switchover or a failover. A scheduled request is checked as if it were due.</param>
     /// <exception cref="ArgumentException">The request is of another type.</exception>
     internal static DryRun Create(ClusterSurvey survey, OperatorRequest request) =>
@@ -111,6 +123,9 @@ public sealed class DryRun
                 survey,
                 failover,
                 new(NodeName.None, failover.Candidate, ScheduledAt: null, RequestVersion)
+                {
+                    AllowDataLoss = failover.AllowDataLoss,
+                }
             ),
             _ => throw new ArgumentException("The request is neither a switchover nor a failover.", nameof(request)),
         };

@@ -138,6 +138,14 @@ internal sealed class DryRunHandover(ClusterSurvey survey, FailoverRequest key, 
         }
 
         var faults = string.Join("; ", candidates.Select(DescribeStreamingFault));
+        var canBeSent = survey.Cluster.FindMember(Key.Candidate)?.WalKey is not null;
+        if (!Key.IsSwitchover && canBeSent && !survey.GetReport(Leader).IsPatroni)
+        {
+            return checks.Warn(
+                $"{faults}, so {Leader} would shut down and send it the remaining WAL. If that fails, {Leader} would start as primary again."
+            );
+        }
+
         var outage = Key.IsSwitchover ? "" : $" {Leader} would shut down, wait, and start as primary again.";
         return checks.Fail($"No candidate would receive the remaining WAL: {faults}.{outage}");
     }

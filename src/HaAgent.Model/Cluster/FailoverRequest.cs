@@ -21,6 +21,12 @@ public sealed record FailoverRequest(
     /// </summary>
     public bool AllowSlotLoss { get; init; }
 
+    /// <summary>
+    /// Whether the operator accepts a manual failover to a member with less WAL than another one
+    /// (<c>allow_data_loss</c>).
+    /// </summary>
+    public bool AllowDataLoss { get; init; }
+
     /// <summary>The site to which a switchover must move the leader; null for any.</summary>
     public string? Site { get; init; }
 

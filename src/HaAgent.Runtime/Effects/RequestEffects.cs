@@ -137,7 +137,7 @@ internal sealed class RequestEffects(
                 await RequestLeaderChangeAsync(
                     view,
                     pending,
-                    FailoverRecord.Write(NodeName.None, failover.Candidate, scheduledAt: null)
+                    FailoverRecord.Write(NodeName.None, failover.Candidate, scheduledAt: null, allowDataLoss: failover.AllowDataLoss)
                 );
                 break;
 

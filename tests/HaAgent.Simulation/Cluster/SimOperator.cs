@@ -48,9 +48,9 @@ internal sealed class SimOperator(SimCluster cluster)
     }
 
     /// <summary>Sends <c>POST /failover</c> to the leader's agent or, without a leader, to the candidate's.</summary>
-    public void Failover(SimNode candidate)
+    public void Failover(SimNode candidate, bool allowDataLoss = false)
     {
-        SendRequest(cluster.LeaderNode ?? candidate, new OperatorRequest.Failover(new(candidate.Name)));
+        SendRequest(cluster.LeaderNode ?? candidate, new OperatorRequest.Failover(new(candidate.Name), allowDataLoss));
     }
 
     /// <summary>Clears a scheduled switchover, as <c>DELETE /switchover</c> does.</summary>

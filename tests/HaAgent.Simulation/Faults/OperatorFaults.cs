@@ -72,7 +72,8 @@ internal static class OperatorFaults
             return null;
         }
 
-        context.Cluster.Operator.Failover(candidate);
+        // Half of the requests allow the loss. A random choice would change the rest of the history.
+        context.Cluster.Operator.Failover(candidate, allowDataLoss: context.Cluster.World.Time.Now.Seconds % 2 == 0);
         context.RecordHit("manual failover");
         return new($"to {candidate}", TimeSpan.Zero);
     }

@@ -210,6 +210,7 @@ internal static class DecisionCatalog
         .. Kinds<Decision.Fence>(PromotionStalled),
         .. Kinds<Decision.Wait>(PromotionKeepsFailing, LeaseExpiredEarly),
         .. Kinds<Decision.Wait>(BehindStoppedLeader, PrimaryMissedResume),
+        .. Kinds<Decision.ClearFailoverRequest>(FailoverWouldLoseWal),
     ];
 
     /// <summary>

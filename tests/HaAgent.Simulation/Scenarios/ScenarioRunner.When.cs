@@ -196,6 +196,9 @@ internal sealed partial class ScenarioRunner
         (@"an operator fails over to (\w+)", (runner, groups) =>
             runner.Cluster.Operator.Failover(runner.GetNode(groups[1].Value))
         ),
+        (@"an operator fails over to (\w+) and allows data loss", (runner, groups) =>
+            runner.Cluster.Operator.Failover(runner.GetNode(groups[1].Value), allowDataLoss: true)
+        ),
         (@"the ttl is set to (\d+)", (runner, groups) =>
             runner.Cluster.Config.ChangeTiming(
                 (

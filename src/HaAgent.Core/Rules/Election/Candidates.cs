@@ -130,13 +130,19 @@ internal static class Candidates
     /// </summary>
     public static bool HaveAllBeenPolled(NodeView view, Instant since)
     {
-        var formerLeader = view.State.Dcs.Loss?.Leader ?? NodeName.None;
         var members = GetElectable(view);
         if (view.GetFailoverRequest() is { IsSwitchover: false } request)
         {
             members = members.AddRange(GetOthers(view).Where(peer => peer.Name == request.Candidate));
         }
 
+        return HaveBeenPolled(view, members, since);
+    }
+
+    /// <summary>Like <see cref="HaveAllBeenPolled"/>, for the local server and the given members.</summary>
+    public static bool HaveBeenPolled(NodeView view, ImmutableArray<PeerAddress> members, Instant since)
+    {
+        var formerLeader = view.State.Dcs.Loss?.Leader ?? NodeName.None;
         return view.Postgres.Sql is SqlReading.Answered sql
             && sql.QueriedAt >= since
             && AreFresh(

@@ -34,6 +34,11 @@ internal static class ElectionRules
         },
         new("R55", "Delay the requested candidate while another server may accept writes.", DelayRequestedCandidate),
         new(
+            "R56",
+            "Clear a manual failover to this node if another member has more WAL, unless the request allows the loss.",
+            ClearFailoverThatLosesWal
+        ),
+        new(
             "R58",
             "Try to acquire the leader lock if this node is the requested candidate.",
             AcquireAsRequestedCandidate
@@ -119,7 +124,7 @@ internal static class ElectionRules
         return Eligibility.CheckData(view) is { } reason ? new Wait(reason) : null;
     }
 
-    // A request overrides the comparison of WAL positions, but not the protections against a second primary.
+    // No request overrides the protections against a second primary.
     private static Decision? DelayRequestedCandidate(NodeView view)
     {
         if (!MaySkipElection(view))
@@ -136,6 +141,27 @@ internal static class ElectionRules
     /// </summary>
     private static Decision? PollVoters(NodeView view) =>
         SyncElection.CountMissingVotes(view) > 0 ? CollectPeerPositions(view) : null;
+
+    /// <remarks>The other members yield to a request without a time limit, so a refusal must clear it.</remarks>
+    private static Decision? ClearFailoverThatLosesWal(NodeView view)
+    {
+        if (!Eligibility.IsManualFailoverCandidate(view) || view.GetFailoverRequest() is not { AllowDataLoss: false } request)
+        {
+            return null;
+        }
+
+        if (FailoverLoss.IsRuledOut(view, view.Self))
+        {
+            return null;
+        }
+
+        if (!Candidates.HaveBeenPolled(view, Candidates.GetOthers(view), view.State.Dcs.Loss?.At ?? default))
+        {
+            return Candidates.PollOthers(view);
+        }
+
+        return FailoverLoss.Find(view, view.Self) is { } loss ? new ClearFailoverRequest(request.Version, loss) : null;
+    }
 
     private static Decision? AcquireAsRequestedCandidate(NodeView view) =>
         MaySkipElection(view) ? Acquire(view, ReasonId.AcquiringAsRequestedCandidate) : null;

@@ -189,7 +189,7 @@ internal static class SwitchoverChecks
         var isSelfHealthy = view.Postgres.Sql is SqlReading.Answered && !view.Settings.Tags.NoFailover;
         if ((isSelfCandidate && isSelfHealthy) || peers.Any(peer => IsHealthy(Candidates.GetReading(view, peer.Name))))
         {
-            var result = EvaluateSlots(view, request, candidates);
+            var result = EvaluateWal(view, request) ?? EvaluateSlots(view, request, candidates);
             return mayBecomeReady && result is AdmissionResult.Rejected ? new AdmissionResult.Deferred() : result;
         }
 
@@ -250,6 +250,30 @@ internal static class SwitchoverChecks
 
         var hasReplicas = cluster.Members.Any(member => member.Name != cluster.LeaderName);
         return hasReplicas ? null : $"{action} is not possible: cluster does not have members except leader";
+    }
+
+    /// <summary>Rejects a manual failover that would discard WAL of another member, unless it allows that.</summary>
+    private static AdmissionResult? EvaluateWal(NodeView view, RequestView request)
+    {
+        if (request.Request is not OperatorRequest.Failover { AllowDataLoss: false } failover)
+        {
+            return null;
+        }
+
+        if (FailoverLoss.IsRuledOut(view, failover.Candidate))
+        {
+            return null;
+        }
+
+        var others = Candidates.GetOthers(view);
+        if (!Candidates.AreFresh(view, others, request.ReceivedAt))
+        {
+            return new AdmissionResult.PollFirst(others);
+        }
+
+        return FailoverLoss.Find(view, failover.Candidate) is { } loss
+            ? new AdmissionResult.Rejected(RequestOutcome.PreconditionFailed, view.Describe(loss))
+            : null;
     }
 
     /// <summary>

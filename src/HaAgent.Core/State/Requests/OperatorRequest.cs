@@ -30,7 +30,8 @@ public closed record OperatorRequest
     ) : OperatorRequest("a switchover");
 
     /// <summary><c>POST /failover</c> to a candidate.</summary>
-    public sealed record Failover(NodeName Candidate) : OperatorRequest("a failover");
+    /// <param name="AllowDataLoss">Whether to accept a candidate that has less WAL than another member.</param>
+    public sealed record Failover(NodeName Candidate, bool AllowDataLoss = false) : OperatorRequest("a failover");
 
     /// <summary><c>POST /restart</c>.</summary>
     /// <param name="Timeout">How long the start may take; null means <c>primary_start_timeout</c>.</param>

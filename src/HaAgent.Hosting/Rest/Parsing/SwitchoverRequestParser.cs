@@ -52,20 +52,12 @@ internal static class SwitchoverRequestParser
         );
         RefuseIf(leader == candidate, "Switchover target and source are the same");
 
-        body.TryGetProperty(FailoverRecord.AllowSlotLoss, out var flag);
-        var allowSlotLoss = flag.ValueKind switch
-        {
-            JsonValueKind.True => true,
-            JsonValueKind.False or JsonValueKind.Null or JsonValueKind.Undefined => false,
-            _ => throw new RequestRefusedException(
-                400,
-                $"allow_slot_loss must be true or false, not {flag.GetRawText()}"
-            ),
-        };
+        var allowSlotLoss = ReadFlag(body, FailoverRecord.AllowSlotLoss);
+        var allowDataLoss = ReadFlag(body, FailoverRecord.AllowDataLoss);
         var site = candidate == "" && ReadText(body, "site") is { Length: > 0 } given ? given : null;
         return isSwitchover
             ? new OperatorRequest.Switchover(new NodeName(leader), new NodeName(candidate), at, allowSlotLoss, site)
-            : new OperatorRequest.Failover(new NodeName(candidate));
+            : new OperatorRequest.Failover(new NodeName(candidate), allowDataLoss);
     }
 
     /// <summary>Parses the time of a scheduled action.</summary>
@@ -90,6 +82,18 @@ internal static class SwitchoverRequestParser
             _ => throw new UnreachableException(),
         };
         return refusal is null ? at : throw refusal;
+    }
+
+    /// <summary>Accepts only a Boolean, because a text such as "no" must not allow a loss.</summary>
+    private static bool ReadFlag(JsonElement body, string name)
+    {
+        body.TryGetProperty(name, out var flag);
+        return flag.ValueKind switch
+        {
+            JsonValueKind.True => true,
+            JsonValueKind.False or JsonValueKind.Null or JsonValueKind.Undefined => false,
+            _ => throw new RequestRefusedException(400, $"{name} must be true or false, not {flag.GetRawText()}"),
+        };
     }
 
     private static void RefuseIf(bool isInvalid, string message)

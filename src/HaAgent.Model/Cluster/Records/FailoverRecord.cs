@@ -21,6 +21,12 @@ public static class FailoverRecord
     /// </summary>
     public const string AllowSlotLoss = "allow_slot_loss";
 
+    /// <summary>
+    /// The name of the field that allows a manual failover to a member with less WAL than another one. The field
+    /// appears in this record and in the body of <c>POST /failover</c>. Patroni ignores the field.
+    /// </summary>
+    public const string AllowDataLoss = "allow_data_loss";
+
     private static readonly FieldRule[] Rules =
     [
         FieldRule.ShortText("leader"),
@@ -60,6 +66,7 @@ public static class FailoverRecord
             Candidate = record.GetNodeName("member"),
             ScheduledAt = ParseTime(record.GetText("scheduled_at")),
             AllowSlotLoss = record.IsTrue(AllowSlotLoss),
+            AllowDataLoss = record.IsTrue(AllowDataLoss),
             Site = record.GetText("site") is [_, ..] site ? site : null,
         };
     }
@@ -70,7 +77,8 @@ public static class FailoverRecord
         NodeName candidate,
         DateTimeOffset? scheduledAt,
         bool allowSlotLoss = false,
-        string? site = null
+        string? site = null,
+        bool allowDataLoss = false
     )
     {
         var record = new JsonObject
@@ -80,6 +88,7 @@ public static class FailoverRecord
             ["scheduled_at"] = scheduledAt is { } at ? IsoTime.Format(at) : null,
             ["site"] = site,
             [AllowSlotLoss] = JsonText.Flag(allowSlotLoss),
+            [AllowDataLoss] = JsonText.Flag(allowDataLoss),
         };
         return JsonText.Compact(record.WithoutNulls());
     }

@@ -40,7 +40,7 @@ public class OtherWritersTests
         WriterCheck[] expected = evidence switch
         {
             InRecovery or Stopped or NoLease => [],
-            RejectsQuery or NotFencedInPause => [WriterCheck.Election],
+            RejectsQuery or NotFencedInPause or MissedResume => [WriterCheck.Election],
             WalArrives or NotPolled or LeaseEndedEarly => [WriterCheck.Election, WriterCheck.ManualFailover],
             _ => Enum.GetValues<WriterCheck>(),
         };
@@ -175,7 +175,16 @@ public class OtherWritersTests
             .WithFailoverRequest("a", "b")
             .WithState(s => s.With(new() { RegisteredSince = lostAt, Loss = s.Dcs.Loss! with { At = lostAt } }));
 
-        Assert.Matches("^the switchover waits, because a .*resume.*failover", NodeProblem.Describe(given));
+        Assert.Matches("^the switchover waits, because a .*is stopped.*failover", NodeProblem.Describe(given));
+    }
+
+    [Fact]
+    public void KeepsReportingTheMissedResume_WhileThePollIsRepeated()
+    {
+        var given = Create(MissedResume).With(view => view with { At = view.At + TimeSpan.FromSeconds(4) });
+
+        Assert.Equal(NotPolled, OtherWriters.FindObstacle(given, WriterCheck.Election)?.Evidence);
+        Assert.Equal(MissedResume, OtherWriters.FindLastingObstacle(given, WriterCheck.Election)?.Evidence);
     }
 
     [Fact]
@@ -215,6 +224,7 @@ public class OtherWritersTests
             LeaseEndedEarly => Candidate().WithLeaderLost(early: true),
             RejectsQuery => Connected(RemoteServerState.Rejected),
             NotFencedInPause => Candidate().Paused(),
+            MissedResume => Candidate().WithCluster(c => c with { Status = c.Status with { Paused = new(A, false) } }),
             InRecovery => Candidate(server: RemoteServerState.Standby),
             Stopped => Candidate(PeerFailure.Refused, RemoteServerState.Stopped),
             _ => Candidate(),

@@ -52,6 +52,7 @@ internal static class RandomViews
                 .WithLeaderLost()
                 .WithUnreachablePeer("a")
                 .WithUnreachablePeer("c", PeerFailure.TlsFailed),
+        (_, _) => LogicalSlotExamples.Primary(b: false, c: true).WithFailoverRequest("a", "b"),
         SynchronousElection,
         CrashedLeader,
         StartingPrimary,

@@ -236,6 +236,7 @@ internal static class ReplicaExamples
             ReplicaWithRewindState(RewindState.Failed)
                 .WithLeaderLost()
                 .WithUnreachablePeer("a")
+                .WithAllPeersPolled()
                 .WithFailoverRequest("", "b")
         ),
         Expect<Decision.Wait>(
@@ -306,7 +307,7 @@ internal static class ReplicaExamples
         Expect<Decision.AcquireLock>(
             ReasonId.AcquiringAsRequestedCandidate,
             "The leader is lost, and a manual failover names this replica",
-            Given.Replica().WithFailoverRequest("", "b").WithLeaderLost().WithUnreachablePeer("a")
+            Given.Replica().WithFailoverRequest("", "b").WithLeaderLost().WithUnreachablePeer("a").WithAllPeersPolled()
         ),
         Expect<Decision.Wait>(
             ReasonId.LeaseExpiredEarly,

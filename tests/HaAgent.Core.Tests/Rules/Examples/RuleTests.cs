@@ -22,6 +22,7 @@ public class RuleTests
         .. CrashHandoverExamples.All,
         .. PrimaryAndPauseExamples.All,
         .. ResumeExamples.All,
+        .. ManualFailoverExamples.All,
         .. ReplicaExamples.All,
         .. LogicalSlotExamples.All,
         .. StandbyClusterExamples.All,

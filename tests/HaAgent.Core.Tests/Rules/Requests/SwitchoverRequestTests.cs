@@ -137,6 +137,7 @@ public class SwitchoverRequestTests
         Given
             .Replica()
             .WithoutLeader()
+            .WithAllPeersPolled()
             .WithRestRequest(new OperatorRequest.Failover(new NodeName("b")))
             .AssertDecision<Decision.AdmitRequest>(ReasonId.RequestAdmitted);
 
@@ -242,6 +243,7 @@ public class SwitchoverRequestTests
             .Replica()
             .WithoutLeader()
             .WithFailoverRequest("", "c")
+            .WithAllPeersPolled()
             .WithRestRequest(new OperatorRequest.Failover(new NodeName("b")))
             .AssertDecision<Decision.AdmitRequest>(ReasonId.RequestAdmitted);
 

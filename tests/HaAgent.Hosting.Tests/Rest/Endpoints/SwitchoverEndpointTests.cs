@@ -94,6 +94,13 @@ public class SwitchoverEndpointTests
         "allow_slot_loss must be true or false, not \"no\""
     )]
     [InlineData(
+        "failover",
+        false,
+        "{\"candidate\":\"b\",\"allow_data_loss\":\"no\"}",
+        400,
+        "allow_data_loss must be true or false, not \"no\""
+    )]
+    [InlineData(
         "switchover",
         false,
         "{\"leader\":\"a\",\"dry_run\":true}",

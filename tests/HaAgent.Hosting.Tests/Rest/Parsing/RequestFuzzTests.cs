@@ -30,7 +30,8 @@ public class RequestFuzzTests
         ("leader", HostileInput.OneOfQuoted("a")),
         ("candidate", HostileInput.Name),
         ("scheduled_at", Time),
-        ("allow_slot_loss", Gen.Const("true"))
+        ("allow_slot_loss", Gen.Const("true")),
+        ("allow_data_loss", Gen.Const("true"))
     );
 
     private static readonly Gen<string> Restart = HostileInput.Object(
