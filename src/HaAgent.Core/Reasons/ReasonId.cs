@@ -110,6 +110,7 @@ public enum ReasonId
     RequestNamesSelf,
     RequestHasNoHealthyCandidate,
     RequestWouldLoseSlots,
+    SwitchoverWouldLoseWal,
     FailoverWouldLoseWal,
     RequestCandidateChosen,
     RequestCandidateChosenInSite,

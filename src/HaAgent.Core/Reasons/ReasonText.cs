@@ -181,6 +181,8 @@ public static class ReasonText
             RequestNamesSelf => $"{facts.Text}: I am already the leader, no need to {facts.Text}",
             RequestHasNoHealthyCandidate => $"{facts.Text}: no healthy members found, {facts.Text} is not possible",
             RequestWouldLoseSlots => $"{facts.Text}",
+            SwitchoverWouldLoseWal =>
+                $"switchover is not possible: {facts.Text}, and no candidate is known to have all WAL. To accept a possible loss of commits, use failover instead",
             FailoverWouldLoseWal =>
                 $"failover is not possible: {facts.Node} has WAL that {facts.Text} lacks ({facts.Node} is at {facts.OtherLsn}, {facts.Text} at {facts.LocalLsn}). Choose a member that has this WAL, or accept its loss with --allow-data-loss (REST API: allow_data_loss)",
             RequestCandidateChosenInSite => $"switchover: choosing {facts.Node} in site {facts.Text}",

@@ -228,7 +228,7 @@ internal static class DecisionCatalog
             WriteFaultFailoverDisabled,
             WriteFaultPollingCandidates
         ),
-        .. Kinds<Decision.ClearFailoverRequest>(RequestWouldLoseSlots),
+        .. Kinds<Decision.ClearFailoverRequest>(RequestWouldLoseSlots, SwitchoverWouldLoseWal),
         .. Kinds<Decision.SetSwitchoverCandidate>(RequestCandidateChosen, RequestCandidateChosenInSite),
         .. Kinds<Decision.Wait>(PeerIsInPreferredSite, PeerHasMoreSlots, PeerHasLessToReplay),
         .. Kinds<Decision.Fence>(CommitsDoNotWait),

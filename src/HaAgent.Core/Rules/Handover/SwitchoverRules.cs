@@ -59,6 +59,11 @@ internal static class SwitchoverRules
             ChooseCandidate
         ),
         new(
+            "P73",
+            "Clear a switchover request if the disk is faulty and no candidate has all WAL.",
+            ClearIfWalWouldBeLost
+        ),
+        new(
             "P74",
             "After a start or promotion, wait for a candidate to stream and for the synchronous standbys to be chosen.",
             WaitForStreamingCandidate
@@ -212,6 +217,12 @@ internal static class SwitchoverRules
         bool IsWorse(PeerAddress other) =>
             required.Rank(other.Name) > required.Rank(best) || WasPassedOver(view, request, other.Name);
     }
+
+    private static Decision? ClearIfWalWouldBeLost(NodeView view) =>
+        GetDueRequest(view) is { IsSwitchover: true } request
+        && FaultyDisk.CheckSwitchover(view, GetHealthyCandidates(view, request)) is { } refusal
+            ? new ClearFailoverRequest(request.Version, refusal)
+            : null;
 
     private static Decision? WaitForStreamingCandidate(NodeView view)
     {

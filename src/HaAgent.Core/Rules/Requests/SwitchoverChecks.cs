@@ -189,7 +189,7 @@ internal static class SwitchoverChecks
         var isSelfHealthy = view.Postgres.Sql is SqlReading.Answered && !view.Settings.Tags.NoFailover;
         if ((isSelfCandidate && isSelfHealthy) || peers.Any(peer => IsHealthy(Candidates.GetReading(view, peer.Name))))
         {
-            var result = EvaluateWal(view, request) ?? EvaluateSlots(view, request, candidates);
+            var result = EvaluateWal(view, request) ?? EvaluateDisk(view, request, peers) ?? EvaluateSlots(view, request, candidates);
             return mayBecomeReady && result is AdmissionResult.Rejected ? new AdmissionResult.Deferred() : result;
         }
 
@@ -275,6 +275,17 @@ internal static class SwitchoverChecks
             ? new AdmissionResult.Rejected(RequestOutcome.PreconditionFailed, view.Describe(loss))
             : null;
     }
+
+    /// <summary>Rejects a switchover from this node's faulty disk if no candidate has all WAL.</summary>
+    private static AdmissionResult.Rejected? EvaluateDisk(
+        NodeView view,
+        RequestView request,
+        ImmutableArray<PeerAddress> candidates
+    ) =>
+        request.Request is OperatorRequest.Switchover
+        && FaultyDisk.CheckSwitchover(view, candidates.Select(peer => peer.Name)) is { } refusal
+            ? new(RequestOutcome.PreconditionFailed, view.Describe(refusal))
+            : null;
 
     /// <summary>
     /// Rejects a switchover that would lose logical slots, unless the request allows the loss. The leader repeats the

@@ -111,12 +111,11 @@ internal static class StepDownPolicy
     /// </remarks>
     private static bool IsHealthyByMemberKey(NodeView view, NodeName name)
     {
-        var hasDiskFault = view.State.WriteHealth.HasFault && !view.State.WriteHealth.Fault.EndsWithRestart();
         var isUnreachable =
             Candidates.GetReading(view, name)?.Response is PeerResponse.Unreachable unreachable
             && unreachable.Failure != PeerFailure.NoPosition;
         var hasJustSteppedDown = IsTooSoon(view) && view.State.LastVoluntaryFailover?.Leader == view.Self;
-        if (!hasDiskFault || !isUnreachable || hasJustSteppedDown)
+        if (!FaultyDisk.IsLocal(view) || !isUnreachable || hasJustSteppedDown)
         {
             return false;
         }

@@ -106,7 +106,7 @@ internal static class WriteFaultRules
             return new Wait(ReasonId.KilledProcessesRemain, graceEnd);
         }
 
-        return Release(view, ReasonId.KilledProcessesRemain);
+        return RefuseSwitchover(view) ?? Release(view, ReasonId.KilledProcessesRemain);
     }
 
     private static Decision? ReleaseIfStartIsBlocked(NodeView view)
@@ -183,6 +183,11 @@ internal static class WriteFaultRules
 
         var peers = GetCandidates(view);
         var finalLsn = MissingWal.GetConfirmedLsn(view);
+        if (!finalLsn.IsKnown && RefuseSwitchover(view) is { } refusal)
+        {
+            return refusal;
+        }
+
         if (!MayReleaseAfterStop(view, peers, isWalConfirmed: finalLsn.IsKnown))
         {
             return null;
@@ -194,6 +199,19 @@ internal static class WriteFaultRules
         return Release(view, ReasonId.SteppedDown) with { FinalPosition = finalLsn, AbstainFor = abstainFor };
     }
 
+    /// <summary>
+    /// Clears the request of a switchover in which the disk has failed before a candidate had all WAL. A failover for
+    /// that fault is then not reported as the success of the switchover.
+    /// </summary>
+    private static Decision? RefuseSwitchover(NodeView view)
+    {
+        var isUnconfirmed = view.State.Procedure is Switchover { IsFailover: false } && FaultyDisk.IsLocal(view);
+        var acceptsWrites = view.State.Dcs.RefusedUntil <= view.At;
+        return isUnconfirmed && acceptsWrites && SwitchoverRules.GetDueRequest(view) is { IsSwitchover: true } request
+            ? new ClearFailoverRequest(request.Version, FaultyDisk.CreateRefusal(view))
+            : null;
+    }
+
     /// <param name="isWalConfirmed">Whether a candidate has all WAL of the stopped server.</param>
     private static bool MayReleaseAfterStop(NodeView view, ImmutableArray<PeerAddress> peers, bool isWalConfirmed)
     {
@@ -203,9 +221,9 @@ internal static class WriteFaultRules
             return !Candidates.GetPeersAbleToTakeOver(view, peers, Lsn.Unknown).IsEmpty;
         }
 
-        // A switchover must not lose a commit for as long as this server can be started again.
+        // A switchover must not lose a commit. Only the fault itself may cause a failover that does.
         var isSwitchover = view.State.Procedure is Switchover;
-        if (isSwitchover && !isWalConfirmed && !view.State.WriteHealth.HasFault)
+        if (isSwitchover && !isWalConfirmed && !StepDownPolicy.IsDue(view))
         {
             return false;
         }
@@ -224,13 +242,14 @@ internal static class WriteFaultRules
 
     /// <summary>
     /// Returns whether the server has been stopped because of a fault, or has failed to shut down cleanly in a manual
-    /// failover, and this node still holds the lock.
+    /// failover or on a faulty disk, and this node still holds the lock.
     /// </summary>
     private static bool IsHandingOverAfterStop(NodeView view)
     {
-        var isWanted =
-            view.State.WriteHealth.SteppingDownSince is not null
-            || view.State.Procedure is Switchover { Step: SwitchoverStep.StopFailed, IsFailover: true };
+        var hasStopFailed =
+            view.State.Procedure is Switchover { Step: SwitchoverStep.StopFailed } failed
+            && (failed.IsFailover || FaultyDisk.IsLocal(view));
+        var isWanted = view.State.WriteHealth.SteppingDownSince is not null || hasStopFailed;
         if (!isWanted || view.IsConfirmingSwitchover() || view.State.IsShutdownRequested)
         {
             return false;

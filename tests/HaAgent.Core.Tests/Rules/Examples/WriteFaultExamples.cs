@@ -3,6 +3,7 @@ using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Lease;
+using HaAgent.Core.State.Requests;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
@@ -269,6 +270,36 @@ internal static class WriteFaultExamples
             "A hung server was killed in a switchover, and no candidate is known to have all WAL",
             AfterFailedStop(isFailover: false)
         ),
+        Expect<Decision.ClearFailoverRequest>(
+            ReasonId.SwitchoverWouldLoseWal,
+            "The disk has failed in the shutdown for a switchover, and no candidate is known to have all WAL",
+            AfterFailedStop(isFailover: false).WithWriteFault(WriteFault.DiskFailed).WithFailoverRequest("a", "c")
+        ),
+        Expect<Decision.ClearFailoverRequest>(
+            ReasonId.SwitchoverWouldLoseWal,
+            "A switchover is requested, the disk has failed, and the candidate lacks WAL",
+            OnFailedDisk(Position - 1).WithFailoverRequest("a", "b")
+        ),
+        Expect<Decision.ClearFailoverRequest>(
+            ReasonId.SwitchoverWouldLoseWal,
+            "A switchover is requested, the disk hangs, and the end of the WAL is unknown",
+            Given.Primary().WithWriteFault(WriteFault.DiskHung, seconds: 3).NotResponding().WithAllPeersPolled().WithFailoverRequest("a", "b")
+        ),
+        Expect<Decision.RejectRequest>(
+            ReasonId.RequestRejected,
+            "A switchover arrives, the disk has failed, and the candidate lacks WAL",
+            OnFailedDisk(Position - 1).WithRestRequest(new OperatorRequest.Switchover(new("a"), new("b")))
+        ),
+        Expect<JobSpec.StopForHandover>(
+            ReasonId.SwitchoverStoppingPrimary,
+            "A switchover is requested, the disk has failed, and the candidate has all WAL",
+            OnFailedDisk(Position).WithFailoverRequest("a", "b")
+        ),
+        Expect<JobSpec.StopForHandover>(
+            ReasonId.SwitchoverStoppingPrimary,
+            "A manual failover is requested, the disk has failed, and the candidate lacks WAL",
+            OnFailedDisk(Position - 1).WithFailoverRequest("", "b")
+        ),
         Expect<Decision.ReleaseLock>(
             ReasonId.SteppedDown,
             "A hung server was killed in a manual failover",
@@ -384,6 +415,9 @@ internal static class WriteFaultExamples
 
     private static Given WithWalUnread(Given given) =>
         given.WithDirectory((DataDirectory.Initialized)given.Build().Postgres.Directory with { WalEnd = null });
+
+    private static Given OnFailedDisk(ulong candidatePosition) =>
+        Given.Primary().WithWriteFault(WriteFault.DiskFailed, seconds: 3).WithPeer("b", candidatePosition);
 
     private static Given AfterFailedStop(bool isFailover)
     {
