@@ -17,8 +17,19 @@ public class FailoverCommandTests
             result.Out,
             Ordinal
         );
-        Assert.Equal(["""POST /failover {"candidate":"n1"}"""], leader.Requests);
+        Assert.Equal(["""POST /failover {"candidate":"n1"}"""], GetPosts(leader));
         Assert.Equal(0, result.ExitCode);
+    }
+
+    [Fact]
+    public async Task SendsAllowDataLoss_WhenOptionIsGiven()
+    {
+        await using var leader = new FakeMemberApi((200, "done"));
+        var ctl = new InProcessCtl(SampleClusters.ThreeMembers(leader.Url));
+
+        await ctl.RunAsync("failover", "batman", "--candidate", "n1", "--force", "--allow-data-loss");
+
+        Assert.Equal(["""POST /failover {"candidate":"n1","allow_data_loss":true}"""], leader.Requests);
     }
 
     [Fact]
@@ -36,8 +47,8 @@ public class FailoverCommandTests
             "n1"
         );
         Assert.Contains("Are you sure you want to failover cluster batman? [y/N]: ", result.Out, Ordinal);
-        Assert.Equal(["""POST /failover {"candidate":"n1"}"""], candidate.Requests);
-        Assert.Empty(other.Requests);
+        Assert.Equal(["""POST /failover {"candidate":"n1"}"""], GetPosts(candidate));
+        Assert.Empty(GetPosts(other));
     }
 
     [Theory]
@@ -99,4 +110,7 @@ public class FailoverCommandTests
         cluster["sync"] = """{"leader":"n0","quorum":0,"sync_standby":"n1"}""";
         return cluster;
     }
+
+    private static IEnumerable<string> GetPosts(FakeMemberApi member) =>
+        member.Requests.Where(request => request.StartsWith("POST ", Ordinal));
 }

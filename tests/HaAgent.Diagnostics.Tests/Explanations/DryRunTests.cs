@@ -273,10 +273,22 @@ public class DryRunTests
         Assert.All([lagging.WithoutLeader(), lagging.Down("a")], survey =>
             Assert.StartsWith(
                 "The failover would succeed: b would be promoted. At least 2097152 bytes (2 MB) of WAL would be lost;",
-                Evaluate(survey, Failover("b")).Summary,
+                Evaluate(survey, Failover("b") with { AllowDataLoss = true }).Summary,
                 StringComparison.Ordinal
             )
         );
+    }
+
+    [Fact]
+    public void NamesTheMemberWithMoreWal_WhenLeaderCannotHandOver()
+    {
+        var lagging = Healthy().Behind("b", 100);
+        Assert.All([lagging.WithoutLeader(), lagging.Down("a")], survey =>
+        {
+            AssertFails(survey, Failover("b"), "c has WAL that b lacks");
+            Assert.Contains("c has WAL that b lacks", DryRun.FindDiscardedWal(survey, new("b")), StringComparison.Ordinal);
+            Assert.Null(DryRun.FindDiscardedWal(survey, new("c")));
+        });
     }
 
     private static OperatorRequest.Switchover Switchover(string candidate) => new(NodeName.None, new(candidate));
