@@ -77,7 +77,7 @@ public class WatchdogResetSoakTests
             name: guest
             restapi: {listen: '127.0.0.1:8008'}
             etcd3: {hosts: '{{WatchdogGuest.HostAddress}}:{{etcd.Members[0].ClientPort}}', use_proxies: true}
-            bootstrap: {dcs: {ttl: {{Ttl.TotalSeconds}}, loop_wait: 10, retry_timeout: 10} }
+            bootstrap: {dcs: {ttl: {{Ttl.TotalSeconds}}, loop_wait: 10, retry_timeout: 10, synchronous_mode: false} }
             watchdog: {mode: required, safety_margin: 5}
             postgresql:
               listen: 0.0.0.0:5432

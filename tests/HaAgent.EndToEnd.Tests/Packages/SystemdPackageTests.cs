@@ -366,7 +366,12 @@ public sealed class SystemdPackageTests : IAsyncDisposable
             restapi: {listen: '127.0.0.1:{{8008 + portOffset}}', connect_address: '127.0.0.1:{{8008 + portOffset}}'}
             etcd3: {host: '127.0.0.1:2379'}
             bootstrap:
-              dcs: {ttl: 30, loop_wait: 2, retry_timeout: 10, postgresql: {use_pg_rewind: true} }
+              dcs:
+                ttl: 30
+                loop_wait: 2
+                retry_timeout: 10
+                synchronous_mode: false
+                postgresql: {use_pg_rewind: true}
               initdb: [data-checksums]
             postgresql:
               listen: 127.0.0.1:{{5432 + portOffset}}

@@ -141,6 +141,7 @@ public sealed record AgentConfiguration
             ["loop_wait"] = LoopWaitSeconds,
             ["retry_timeout"] = RetryTimeoutSeconds,
             ["maximum_lag_on_failover"] = 1048576,
+            ["synchronous_mode"] = false, // Override it with null to test the default of a new cluster.
             ["postgresql"] = new JsonObject
             {
                 ["use_pg_rewind"] = true,

@@ -27,6 +27,7 @@ data:
         rewind: *login
     bootstrap:
       dcs:
+        synchronous_mode: false # Not in the original, but the replayed calls assume it.
         loop_wait: 10
         ttl: 30
         postgresql:

@@ -30,6 +30,7 @@ data:
       post_init: /bin/true "zalandos"
       users: {zalandos: {password: "", options: [CREATEDB, NOLOGIN]}}
       dcs:
+        synchronous_mode: false # Not in the original, but the replayed calls assume it.
         loop_wait: 10
         maximum_lag_on_failover: 33554432
         postgresql:
