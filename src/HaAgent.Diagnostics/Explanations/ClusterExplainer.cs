@@ -92,7 +92,7 @@ public static class ClusterExplainer
         };
         return successors.All(successor => successor.HasAllCommits)
             ? $"{amount} of WAL would be lost; acknowledged commits are protected."
-            : $"{amount} of WAL would be lost; acknowledged commits are not protected by synchronous replication.";
+            : $"{amount} of WAL would be lost; acknowledged commits can be lost, because they do not wait for this successor.";
     }
 
     /// <summary>Without the leader's position the lag is a lower bound, and a lower bound of 0 says nothing.</summary>
@@ -160,7 +160,8 @@ public static class ClusterExplainer
         (survey.Settings.Standby, survey.Settings.Sync.Mode) switch
         {
             (not null, _) => "standby leader",
-            (_, SyncMode.Off) => "leader, with asynchronous replication",
+            (_, SyncMode.Off) =>
+                "leader, with asynchronous replication: a failover can lose acknowledged commits, unless you turn on synchronous_mode",
             _ when survey.GetReport(survey.Cluster.LeaderName).Knowledge is { CommitsLocally: true } =>
                 "leader, but synchronous_commit is local or off, so commits do not wait for a standby",
             (_, SyncMode.Quorum) => "leader, with quorum commit",

@@ -1,4 +1,5 @@
 using HaAgent.Model.Findings;
+using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using static HaAgent.Model.Findings.Quantities;
 
@@ -37,7 +38,7 @@ public static class ClusterSources
                 "this is a standby cluster, which is not meant to take writes",
                 "Ask the cluster that it replicates from."
             );
-        return new(writes, ReadFailover(survey, why), ReadRestore(leader));
+        return new(writes, WithAsynchronousLoss(survey, ReadFailover(survey, why)), ReadRestore(leader));
     }
 
     /// <summary>In failsafe mode, a primary keeps running while the DCS cannot be read.</summary>
@@ -126,12 +127,21 @@ public static class ClusterSources
         {
             _ when survey.Settings.Standby is not null => "follow the remote primary",
             _ when failover.AreCommitsProtected => "lose no acknowledged commit",
-            { } bytes => $"could lose the latest commits, being asynchronous and {FormatBytes(bytes)} behind",
-            null => "could lose the latest commits, being asynchronous",
+            { } bytes => $"could lose acknowledged commits, being asynchronous and {FormatBytes(bytes)} behind",
+            null => "could lose acknowledged commits, being asynchronous",
         };
         var age = survey.Reports.Max(report => report.Age);
         return Observation.Create($"{names} would take over and {loss}", age, MaxForecastAge);
     }
+
+    /// <summary>An observation states the loss itself. The mode is known even if the successor is not.</summary>
+    private static SourceReading WithAsynchronousLoss(ClusterSurvey survey, SourceReading failover) =>
+        failover is NotObserved gap && survey.Settings is { Sync.Mode: SyncMode.Off, Standby: null }
+            ? gap with
+            {
+                Reason = $"{gap.Reason}; with asynchronous replication, a failover can lose acknowledged commits",
+            }
+            : failover;
 
     private static ClusterSurvey Without(ClusterSurvey survey, List<NodeName> lost) =>
         survey with

@@ -92,7 +92,8 @@ internal static class ElectionForecast
             ? GetVerdict(reasons.ConvertAll(found => found.Reason.Id))
             : MemberVerdict.Ineligible;
         var hasAllCommits =
-            SyncElection.IsExemptFromLagLimit(view, name)
+            survey.Settings.Sync.IsOn
+            && SyncElection.IsExemptFromLagLimit(view, name)
             && SyncElection.CountMissingVotes(view) <= 0
             && survey.GetReport(survey.Cluster.LeaderName).Knowledge is not { CommitsLocally: true };
         var faults = reasons

@@ -34,12 +34,12 @@ public sealed class WhyCommandTests : IAsyncDisposable
         var result = await RunAsync("why");
         Assert.Equal(
             """
-            n0 is the leader, with asynchronous replication.
+            n0 is the leader, with asynchronous replication: a failover can lose acknowledged commits, unless you turn on synchronous_mode.
             WARNING    member_unreachable [n2]: the agent does not listen on its REST port (Connection refused (127.0.0.1:1))
               advice   Start the agent. If it runs, check the firewall and restapi.connect_address.
               run      systemctl start haagent
               see      docs/reference/findings.md#member_unreachable
-            If n0 failed now, n1 would be promoted. 60 bytes of WAL would be lost; acknowledged commits are not protected by synchronous replication. Whether the DCS would keep its quorum is unknown.
+            If n0 failed now, n1 would be promoted. 60 bytes of WAL would be lost; acknowledged commits can be lost, because they do not wait for this successor. Whether the DCS would keep its quorum is unknown.
 
             n0: leader
               server   primary, running, timeline 1, LSN 0/4000060

@@ -29,7 +29,7 @@ public class DoctorCommandTests
             """
             OK: no problem was found in the cluster batman
             Applications can write  yes      it worked, and it worked \(\d+ s ago\)
-            A failover would work   yes      n1 would take over and could lose the latest commits, .* \(\d+ s ago\)
+            A failover would work   yes      n1 would take over and could lose acknowledged commits, .* \(\d+ s ago\)
             Data can be restored    yes      it worked \(\d+ s ago\)
             """,
             result.Out

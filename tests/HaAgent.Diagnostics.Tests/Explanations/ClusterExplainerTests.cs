@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using HaAgent.Core;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
@@ -22,6 +23,34 @@ public class ClusterExplainerTests
         Assert.Equal(["b", "c"], explanation.Successors);
         Assert.Equal((0, false), (explanation.BytesAtRisk, explanation.AreCommitsProtected));
         Assert.Empty(explanation.Health.Findings);
+    }
+
+    [Fact]
+    public void StatesWhatAnAsynchronousClusterCanLose_EvenWithoutASuccessor()
+    {
+        var healthy = ClusterExplainer.Explain(Healthy());
+        var excluded = Tags.None with { NoFailover = true };
+        var blocked = ClusterExplainer.Explain(Healthy().WithTags("b", excluded).WithTags("c", excluded));
+
+        Assert.Contains("acknowledged commits can be lost", healthy.Forecast, StringComparison.Ordinal);
+        Assert.DoesNotContain("protected", healthy.Forecast, StringComparison.Ordinal);
+        Assert.Contains("can lose acknowledged commits", blocked.Summary, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void DoesNotCallAStandbyClusterProtected_WhenASyncKeyIsLeftOver()
+    {
+        var survey = Healthy(Given.Primary().WithSyncStandbys(0, "b"));
+        var settings = survey.Settings with
+        {
+            Sync = SyncSettings.Off,
+            Standby = StandbyCluster.Read(new() { ["standby_cluster"] = new JsonObject { ["host"] = "east" } }),
+        };
+
+        var explanation = ClusterExplainer.Explain(survey with { Settings = settings });
+
+        Assert.Equal(["b"], explanation.Successors);
+        Assert.False(explanation.AreCommitsProtected);
     }
 
     [Fact]

@@ -27,11 +27,20 @@ public class ClusterSourcesTests
         Assert.Equal(
             [
                 "Yes: the probe passed, and a login succeeded (40 s ago)",
-                "Yes: b or c would take over and could lose the latest commits, being asynchronous and 0 bytes behind (1 s ago)",
+                "Yes: b or c would take over and could lose acknowledged commits, being asynchronous and 0 bytes behind (1 s ago)",
                 "Yes: it was restored (2 h ago)",
             ],
             ClusterFindings.Assess(Create(AllSeen)).Answers.Select(answer => $"{answer.Answer}: {answer.Reason}")
         );
+
+    [Fact]
+    public void StatesTheAsynchronousLoss_WhenTheFailoverAnswerIsUnknown()
+    {
+        var answer = ClusterFindings.Assess(Create(AllSeen with { DcsVoters = null })).Answers[1];
+
+        Assert.Equal(AnswerKind.Unknown, answer.Answer);
+        Assert.EndsWith("a failover can lose acknowledged commits", answer.Reason, StringComparison.Ordinal);
+    }
 
     [Theory]
     [MemberData(nameof(SourceFaults))]
