@@ -10,6 +10,7 @@ bootstrap:
     ttl: 30
     loop_wait: 10
     retry_timeout: 10
+    synchronous_mode: true
     postgresql:
       use_pg_rewind: true
       pg_hba:

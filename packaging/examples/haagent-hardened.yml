@@ -38,6 +38,7 @@ bootstrap:
     ttl: 30
     loop_wait: 10
     retry_timeout: 10
+    synchronous_mode: true
     postgresql:
       use_pg_rewind: true
   initdb:

@@ -24,6 +24,7 @@ bootstrap:
     ttl: 30
     loop_wait: 10
     retry_timeout: 10         # loop_wait + 2 * retry_timeout <= ttl
+    synchronous_mode: true    # with false, a failover can lose acknowledged commits
     maximum_lag_on_failover: 1048576
     postgresql:
       use_pg_rewind: true

@@ -27,7 +27,7 @@ public static class ConfigurationRenderer
     ];
 
     /// <summary>The keys that are written first in <c>bootstrap.dcs</c>. All other keys are sorted by name.</summary>
-    private static readonly string[] LeadingDcsKeys = ["loop_wait", "retry_timeout", "ttl"];
+    private static readonly string[] LeadingDcsKeys = ["loop_wait", "retry_timeout", "ttl", "synchronous_mode"];
 
     /// <summary>Returns the YAML text, without a trailing newline.</summary>
     public static string Render(JsonObject root)

@@ -30,6 +30,7 @@ public static class ConfigurationTemplate
         var restAddress = $"{address}:{ListenPorts.DefaultRestApiPort}";
         var postgresAddress = $"{address}:{ListenPorts.DefaultPostgresPort}";
         var dcs = CreateDefaults(TimingSchema.Ttl, TimingSchema.LoopWait, TimingSchema.RetryTimeout);
+        dcs[SyncSchema.Mode.Key] = true;
         dcs["postgresql"] = new JsonObject { ["use_slots"] = true, ["parameters"] = parameters };
         var root = new JsonObject
         {

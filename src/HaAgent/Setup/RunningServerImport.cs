@@ -27,6 +27,12 @@ internal static class RunningServerImport
             CancellationToken.None
         );
         ServerSection.FillFromServer(server, postgresql, root["bootstrap"]!["dcs"]!["postgresql"]!.AsObject());
+        if (!string.IsNullOrWhiteSpace(server.Settings.GetValueOrDefault("synchronous_standby_names")))
+        {
+            // The agent would replace the operator's list with its own, which may be weaker.
+            root["bootstrap"]!["dcs"]![SyncSchema.Mode.Key] = false;
+        }
+
         if (server.Scope is { } scope)
         {
             root["scope"] = scope;

@@ -45,6 +45,7 @@ public class ExistingServerAdoptionTests : ClusterTestBase
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
         var text = await File.ReadAllTextAsync(file, TestContext.Current.CancellationToken);
         Assert.StartsWith("scope: shop\n", text, StringComparison.Ordinal);
+        Assert.Contains("    synchronous_mode: true\n", text, StringComparison.Ordinal);
         Assert.Contains("        work_mem: 4MB\n", text, StringComparison.Ordinal);
 
         // Fill in what an operator would: the etcd hosts, the replication password, and addresses that are usable in

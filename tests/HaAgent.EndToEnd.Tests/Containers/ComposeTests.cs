@@ -73,7 +73,7 @@ public sealed class ComposeTests : IAsyncLifetime
         await WaitForQueryAsync(WritePort, "SELECT pg_is_in_recovery()", "f");
     }
 
-    /// <summary>Waits for a leader and two streaming replicas, and returns the leader's container.</summary>
+    /// <summary>Waits for a leader and two replicas, one of them synchronous. Returns the leader's container.</summary>
     private Task<string> WaitForHealthyClusterAsync() =>
         Eventually.FindAsync("two replicas stream from the leader", Timeout, async () =>
         {
@@ -82,6 +82,7 @@ public sealed class ComposeTests : IAsyncLifetime
             var members = JsonNode.Parse(list)!.AsArray();
             return
                 members.Count(member => (string?)member!["State"] == "streaming") == 2
+                && members.Any(member => (string?)member!["Role"] == "Sync Standby")
                 && members.SingleOrDefault(member => (string?)member!["Role"] == "Leader") is { } leader
                 ? ComposeProject.GetContainerName((string)leader["Member"]!)
                 : null;

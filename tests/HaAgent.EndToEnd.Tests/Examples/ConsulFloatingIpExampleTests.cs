@@ -15,7 +15,7 @@ public class ConsulFloatingIpExampleTests() : DeploymentTestBase("consul-floatin
         Assert.Equal(0, await SwitchOverAsync("through PgBouncer"));
         await AssertAddressAndServiceFollowLeaderAsync(direct);
 
-        await LoseAndRestoreLeaderHostAsync(mayLoseCommits: true);
+        await LoseAndRestoreLeaderHostAsync();
         await AssertAddressAndServiceFollowLeaderAsync(direct);
 
         foreach (var pooler in Deployment.Hosts.Where(host => host.Role == "pooler"))

@@ -20,9 +20,6 @@ public abstract class DeploymentTestBase(string example) : IAsyncLifetime
 
     private static readonly TimeProvider Clock = TimeProvider.System;
 
-    /// <summary>The periods whose commits an asynchronous failover may have lost, as timestamps.</summary>
-    private readonly List<(long From, long To)> _unreplicatedPeriods = [];
-
     private readonly Dictionary<string, string> _connectionStringByServer = [];
     private ReferenceDeployment? _deployment;
     private WriterClient? _application;
@@ -94,13 +91,11 @@ public abstract class DeploymentTestBase(string example) : IAsyncLifetime
 
     /// <summary>
     /// Waits until <c>haagentctl list</c> shows a running leader and every other running host as a streaming standby.
-    /// In synchronous mode, one of them must be synchronous. Returns the leader.
+    /// One of them must be synchronous. Returns the leader.
     /// </summary>
     private protected async Task<DeploymentHost> WaitUntilHealthyAsync()
     {
         var running = Servers.Where(host => host.IsOn).ToList();
-        var isSynchronous = File.ReadAllText(running[0].GetPath("/etc/haagent/haagent.yml"))
-            .Contains("synchronous_mode: true", StringComparison.Ordinal);
         return await Eventually.FindAsync("the cluster is healthy", Timeout, async () =>
         {
             // Each listing starts a process, which takes CPU time from the servers.
@@ -108,7 +103,7 @@ public abstract class DeploymentTestBase(string example) : IAsyncLifetime
             var members = await ListMembersAsync();
             var leader = members.FirstOrDefault(member => member is { Role: "Leader", State: "running" });
             var standbys = members.Where(member => member.State == "streaming" && member.Host.IsOn).ToList();
-            var isProtected = !isSynchronous || standbys.Exists(member => member.Role == "Sync Standby");
+            var isProtected = standbys.Exists(member => member.Role == "Sync Standby");
             return leader is { Host.IsOn: true } && standbys.Count == running.Count - 1 && isProtected
                 ? leader.Host
                 : null;
@@ -154,8 +149,7 @@ public abstract class DeploymentTestBase(string example) : IAsyncLifetime
     /// Switches off the leader's host, waits until the application writes again, and switches the host on. The old
     /// primary has a transaction that no other server has, so it must be rewound.
     /// </summary>
-    /// <param name="mayLoseCommits">Whether replication is asynchronous.</param>
-    protected async Task LoseAndRestoreLeaderHostAsync(bool mayLoseCommits)
+    protected async Task LoseAndRestoreLeaderHostAsync()
     {
         var oldLeader = await WaitUntilHealthyAsync();
         var start = Clock.GetTimestamp();
@@ -163,11 +157,6 @@ public abstract class DeploymentTestBase(string example) : IAsyncLifetime
         await oldLeader.DisconnectAsync();
         await oldLeader.QueryAsync("SET synchronous_commit = local; CREATE TABLE diverged ()");
         await oldLeader.SwitchOffAsync();
-        if (mayLoseCommits)
-        {
-            _unreplicatedPeriods.Add((start, Clock.GetTimestamp()));
-        }
-
         await WaitForCommitAsync();
         RecordWriteGap("loss of the primary's host", start);
 
@@ -223,12 +212,7 @@ public abstract class DeploymentTestBase(string example) : IAsyncLifetime
         Assert.Empty(_witness.GetViolations());
         Assert.True(_witness.Writes.DistinctBy(write => write.Node).Count() > 1, "The witness saw only one primary.");
 
-        var required = Application
-            .AcknowledgedRows.Where(row =>
-                !_unreplicatedPeriods.Exists(period => row.AcknowledgedAt > period.From && row.SentAt < period.To)
-            )
-            .Select(row => row.Id)
-            .ToList();
+        var required = Application.AcknowledgedRows.Select(row => row.Id).ToList();
         foreach (var (server, connectionString) in _connectionStringByServer)
         {
             await WaitForRowsAsync(server, connectionString, required);

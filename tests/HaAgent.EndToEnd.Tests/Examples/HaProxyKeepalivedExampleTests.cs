@@ -8,7 +8,7 @@ public class HaProxyKeepalivedExampleTests() : DeploymentTestBase("haproxy-keepa
     {
         await InstallAsync($"{FloatingAddress}:5000");
         await SwitchOverAsync("with health checks only");
-        await LoseAndRestoreLeaderHostAsync(mayLoseCommits: true);
+        await LoseAndRestoreLeaderHostAsync();
         await KillActiveProxyAsync();
 
         await SwitchOverWithPushAsync();

@@ -29,11 +29,11 @@ public class MoveToTlsExampleTests() : DeploymentTestBase("haproxy-keepalived")
         Assert.Equal(before, await Task.WhenAll(Servers.Select(host => host.RunAsync(DescribeServerAndLock))));
 
         await WaitForSynchronousStandbyAsync();
-        await LoseAndRestoreLeaderHostAsync(mayLoseCommits: false);
+        await LoseAndRestoreLeaderHostAsync();
         await StopClientsAndAssertSafetyAsync(writesAnswer: "unknown");
     }
 
-    /// <summary>Synchronous commits and fast health checks expose interruptions that the example would hide.</summary>
+    /// <summary>Fast health checks expose interruptions that the example would hide.</summary>
     private async Task ApplyTutorialSettingsAsync()
     {
         await Deployment["proxy1"]
@@ -43,7 +43,6 @@ public class MoveToTlsExampleTests() : DeploymentTestBase("haproxy-keepalived")
                 systemctl restart haproxy
                 """
             );
-        await Deployment["db1"].RunAsync("haagentctl edit-config --force -s synchronous_mode=true");
         await WaitForSynchronousStandbyAsync();
         await WaitForCommitAsync();
     }

@@ -13,7 +13,7 @@ public class PgBouncerPgBackRestExampleTests() : DeploymentTestBase("pgbouncer-p
 
         await SwitchOverWithHandoverAsync();
         await KillLeadersPoolerAsync();
-        await LoseAndRestoreLeaderHostAsync(mayLoseCommits: true);
+        await LoseAndRestoreLeaderHostAsync();
         await KillActiveProxyAsync();
         await StopClientsAndAssertSafetyAsync(writesAnswer: "yes");
         await RestoreToPointInTimeAsync();

@@ -11,7 +11,7 @@ public class SynchronousExampleTests() : DeploymentTestBase("synchronous")
         await InstallAsync("10.0.0.21:5000");
         await AssertOldSettingsAreAcceptedAsync();
         await SwitchOverAsync("with health checks only");
-        await LoseAndRestoreLeaderHostAsync(mayLoseCommits: false);
+        await LoseAndRestoreLeaderHostAsync();
         await KillOnlyProxyAsync();
         await StopBothStandbysAsync();
         await LoseBothStandbyHostsAsync();

@@ -14,7 +14,7 @@ public class TlsExampleTests() : DeploymentTestBase("tls")
         await WaitForPreferredStandbyAsync();
         await SwitchOverAsync("with health checks only");
         await ReinitializeFromReplicaAsync();
-        await LoseAndRestoreLeaderHostAsync(mayLoseCommits: false);
+        await LoseAndRestoreLeaderHostAsync();
         await KillOnlyProxyAsync();
         await StopClientsAndAssertSafetyAsync(writesAnswer: "unknown");
     }

@@ -44,6 +44,9 @@ public class HardenedClusterTests : ClusterTestBase
         await Cluster.StartAgentsAsync(TestContext.Current.CancellationToken);
         var oldLeader = await Cluster.WaitForLeaderAsync(LongTimeout);
         var next = Cluster.Nodes.Single(node => node != oldLeader);
+        await Eventually.HoldsAsync($"{next.Name} is synchronous", LongTimeout, async () =>
+            await next.Rest.CheckHealthAsync("/sync") == 200
+        );
         string[] switchover = ["-c", oldLeader.ConfigurationFile, "switchover", "--candidate", next.Name, "--force"];
         var result = await CommandRunner.RunAsync(AgentBinaries.Ctl, switchover, LongTimeout, environment: environment);
 

@@ -27,9 +27,10 @@ public sealed class SampleConfigurationTests : IDisposable
             root.Select(section => section.Key)
         );
         Assert.Equal(
-            ["loop_wait", "retry_timeout", "ttl", "postgresql"],
+            ["loop_wait", "retry_timeout", "ttl", "synchronous_mode", "postgresql"],
             root["bootstrap"]!["dcs"]!.AsObject().Select(setting => setting.Key)
         );
+        Assert.Contains("\n    synchronous_mode: true\n", run.Out, StringComparison.Ordinal);
         Assert.Contains("\n\nrestapi:\n", run.Out, StringComparison.Ordinal);
         Assert.Equal(
             ("#FIXME", "replicator", "rewind_user"),

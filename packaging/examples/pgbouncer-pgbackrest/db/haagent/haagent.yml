@@ -15,6 +15,7 @@ bootstrap:
     ttl: 30
     loop_wait: 10
     retry_timeout: 10
+    synchronous_mode: true
     maximum_lag_on_failover: 1048576
     postgresql:
       use_pg_rewind: true
