@@ -97,7 +97,8 @@ public sealed class LocalPostgresServer : IPostgresServer, IConfigValidator, IRe
         _bootstrapper = new ClusterBootstrapper(
             context,
             _directoryManager,
-            new CustomBootstrap(context, _directoryManager, planner, _catalogs, ProtectSourceArchiveAsync)
+            new CustomBootstrap(context, _directoryManager, planner, _catalogs, ProtectSourceArchiveAsync),
+            () => BootstrapCompleting?.Invoke()
         );
         _backlog = new ArchiveBacklog(context);
         _archiver = new BacklogArchiver(context, _backlog, new(context, _backlog, FindArchiveReadCommand));
@@ -142,6 +143,11 @@ public sealed class LocalPostgresServer : IPostgresServer, IConfigValidator, IRe
     /// must pass <c>haagent.suspend_archiving</c> to <see cref="Configure"/> before it returns.
     /// </summary>
     public event Action? SourceArchiveDetected;
+
+    /// <summary>
+    /// Raised on a pool thread after <c>post_bootstrap</c>, while the data directory still counts as incomplete.
+    /// </summary>
+    public event Action? BootstrapCompleting;
 
     /// <summary>The access of the optional features to the server.</summary>
     internal ServerStorage Storage => _context;

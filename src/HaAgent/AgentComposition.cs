@@ -158,6 +158,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _settings.Listener = this;
         _settings.Catalog = () => postgres.Catalog;
         postgres.SourceArchiveDetected += _settings.SuspendArchiving;
+        postgres.BootstrapCompleting += _settings.OnBootstrapCompleting;
 
         // Open the guard before the DCS client starts, because the guard must record each lease that the member key
         // uses.
@@ -431,7 +432,10 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         var context = new StartupContext(Status, Clock, _logger);
         var hasPredecessor = _guard.InheritedDeadline is not null || await _postgres.WasStartedByAgentAsync();
         var backendCheck = new JoinCheckRunner(_dcs, hasPredecessor, context);
-        return new ClusterJoinCheck(_dcs, backendCheck, _postgres, nameCheck, _rest, context);
+        return new ClusterJoinCheck(_dcs, backendCheck, _postgres, nameCheck, _rest, context)
+        {
+            CacheConflict = _settings.CacheConflict,
+        };
     }
 
     private HaLoop CreateLoop(IServiceProvider services)

@@ -59,6 +59,20 @@ internal static partial class HostLog
     )]
     public static partial void InvalidSetting(ILogger logger, string problem, string consequence);
 
+    [LoggerMessage(
+        EventId = 6090,
+        Level = LogLevel.Information,
+        Message = "This new cluster gets synchronous_mode: true, because bootstrap.dcs names no mode. For asynchronous replication, which can lose acknowledged commits, run: haagentctl edit-config -s synchronous_mode=false"
+    )]
+    public static partial void SynchronousModeStored(ILogger logger);
+
+    [LoggerMessage(
+        EventId = 6091,
+        Level = LogLevel.Warning,
+        Message = "synchronous_mode stays off in this new cluster, because {Cause}. A failover can promote a member that lacks acknowledged commits. To let the agent choose the standbys, remove that parameter and run: haagentctl edit-config -s synchronous_mode=true"
+    )]
+    public static partial void SynchronousModeNotStored(ILogger logger, string cause);
+
     [LoggerMessage(EventId = 6008, Level = LogLevel.Information, Message = "Received a stop request: shutting down")]
     public static partial void ShuttingDown(ILogger logger);
 

@@ -9,7 +9,6 @@ using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Postgres.Configuration.Settings;
-using HaAgent.Postgres.Server.Persistence;
 using HaAgent.Runtime.Ports;
 
 namespace HaAgent.Hosting.Settings;
@@ -35,6 +34,7 @@ internal sealed class SettingsSource : ISettingsSource
     private readonly SettingsWorkQueue _work;
     private readonly LocalReloader _reloader;
     private readonly AdvicePlatform _platform;
+    private readonly DataOrigin _origin;
     private AgentOptions _options;
     private CheckedConfig _dynamic;
 
@@ -55,6 +55,13 @@ internal sealed class SettingsSource : ISettingsSource
 
     /// <summary>Whether archiving is suspended although the last document from the DCS does not say so.</summary>
     private bool _isSuspensionUnpublished;
+
+    /// <summary>The last usable <c>/config</c>; null until this agent has read one.</summary>
+    private volatile ConfigDocument? _accepted;
+
+    /// <summary>Whether the settings are those of a new cluster, and <c>/config</c> has not been read since.</summary>
+    private volatile bool _isInitialized;
+    private Task _initializing = Task.CompletedTask;
     private volatile HaSettings _current;
     private string? _apiUrl;
     private bool _pushesLeaderToHaProxy;
@@ -71,11 +78,11 @@ internal sealed class SettingsSource : ISettingsSource
         _problems = new SettingsProblemLogger(logger);
         _logger = logger;
         _commandFilter = new DcsCommandFilter(logger);
+        _origin = new DataOrigin(options);
+
         // The cached configuration of the former cluster would turn a new standby cluster into a second primary.
-        var isNewStandbyCluster =
-            options.Bootstrap.Dcs["standby_cluster"] is JsonObject { Count: > 0 }
-            && NodeRecordFile.BelongsToOtherCluster(options.Postgres, options.ClusterPrefix);
-        var cached = isNewStandbyCluster ? null : ReadCache();
+        var cached = _origin.IsNewStandbyCluster ? null : ReadCache();
+        CacheConflict = _origin.FindCacheConflict(cached);
         if (cached is null && options.Bootstrap.Errors is [var error, ..])
         {
             throw error;
@@ -113,6 +120,9 @@ internal sealed class SettingsSource : ISettingsSource
 
     public HaSettings Current => _current;
 
+    /// <inheritdoc cref="DataOrigin.FindCacheConflict"/>
+    public string? CacheConflict { get; }
+
     /// <inheritdoc cref="LocalReloader.LastError"/>
     public string? ReloadError => _reloader.LastError;
 
@@ -149,6 +159,9 @@ internal sealed class SettingsSource : ISettingsSource
         {
             if (stored is not null && !document.HasLostSettings(_current))
             {
+                _accepted = document;
+                _isInitialized = false;
+
                 // Replacing the document, for example with that of the source cluster, must not end a suspension.
                 _isSuspensionUnpublished =
                     _current.IsArchivingSuspended
@@ -156,6 +169,62 @@ internal sealed class SettingsSource : ISettingsSource
                 Apply(_isSuspensionUnpublished ? WithSuspension(stored) : stored, _dynamic.Document);
             }
         }
+    }
+
+    public Task InitializeClusterAsync(bool isBootstrapped)
+    {
+        lock (_lock)
+        {
+            // A second attempt would only block another thread on the same disk.
+            if (_initializing.IsCompleted)
+            {
+                var accepted = _accepted;
+                _initializing = Task.Run(() =>
+                {
+                    if (isBootstrapped || (accepted is null && _origin.IsNewToAgents()))
+                    {
+                        InitializeCluster(accepted);
+                    }
+                });
+            }
+
+            return _initializing;
+        }
+    }
+
+    /// <summary>
+    /// Saves the settings of a new cluster before its data directory counts as complete. A restarted agent would
+    /// otherwise take the cache file of a restored backup for that of this cluster. Performs blocking I/O.
+    /// </summary>
+    public void OnBootstrapCompleting() => InitializeCluster(accepted: null);
+
+    /// <param name="accepted">The expected <see cref="_accepted"/>. Any other <c>/config</c> takes precedence.</param>
+    private void InitializeCluster(ConfigDocument? accepted)
+    {
+        if (_isInitialized || _accepted != accepted)
+        {
+            return;
+        }
+
+        var mode = NewClusterMode.Choose(_options, Dynamic, _logger);
+        lock (_lock)
+        {
+            if (_accepted != accepted)
+            {
+                return;
+            }
+
+            _isInitialized = true;
+            if (mode is not null)
+            {
+                var document = _dynamic.Document.DeepClone().AsObject();
+                document[SyncSchema.Mode.Key] = mode;
+                Apply(document, _dynamic.Document);
+            }
+        }
+
+        RecheckAndSave(isCatalogNew: false);
+        Changed?.Invoke();
     }
 
     /// <summary>

@@ -25,14 +25,20 @@ internal sealed class ClusterJoinCheck(
     private static readonly TimeSpan DcsTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ServerPollInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>Why the node may join only a cluster that has a <c>/config</c>; null if it may create one.</summary>
+    public string? CacheConflict { get; init; }
+
     /// <summary>Waits until the node may join or is refused.</summary>
     /// <returns>False if another agent uses this member's name. A running server is left running.</returns>
     /// <exception cref="ConfigurationException">
-    /// The DCS rejects this agent's credentials, or the check of the DCS backend refuses the node.
+    /// The DCS rejects this agent's credentials, the check of the DCS backend refuses the node, or no <c>/config</c>
+    /// resolves the <see cref="CacheConflict"/>.
     /// </exception>
     /// <exception cref="OperationCanceledException"><paramref name="cancellationToken"/> was canceled.</exception>
     public async Task<bool> CanJoinAsync(CancellationToken cancellationToken)
     {
+        await RefuseIfCacheConflictsAsync(cancellationToken);
+
         // A server that is already running may be a primary whose lease is about to expire, so the HA loop must
         // start at once, even if the DCS is unreachable. Only a node without a running server can wait.
         if (postgres.Latest.IsRunning && !await CanJoinWhileServerRunsAsync(cancellationToken))
@@ -44,6 +50,24 @@ internal sealed class ClusterJoinCheck(
         return postgres.Latest.IsRunning || await CanJoinWithoutServerAsync(cancellationToken);
     }
 
+    private async Task RefuseIfCacheConflictsAsync(CancellationToken cancellationToken)
+    {
+        if (CacheConflict is null)
+        {
+            return;
+        }
+
+        // A running standby can wait for the DCS. A primary may need fencing, and the cache cannot promote it.
+        if (await WaitForDcsAsync(MayBePrimary, cancellationToken) is { Config: null or { IsEmpty: true } })
+        {
+            throw new ConfigurationException(CacheConflict);
+        }
+    }
+
+    private static bool MayBePrimary(PostgresReading server) =>
+        server.IsRunning
+        && !(server.InRecovery ?? server.Directory is DataDirectory.Initialized { HasStandbySignal: true });
+
     private async Task<bool> CanJoinWhileServerRunsAsync(CancellationToken cancellationToken)
     {
         // Both checks run concurrently, because each may take a second.
@@ -54,10 +78,10 @@ internal sealed class ClusterJoinCheck(
 
     private async Task<bool> CanJoinWithoutServerAsync(CancellationToken cancellationToken)
     {
-        var cluster = await WaitForDcsAsync(cancellationToken);
+        var cluster = await WaitForDcsAsync(server => server.IsRunning, cancellationToken);
         while (cluster is not null && !await backendCheck.PassOrWaitAsync(cluster, cancellationToken))
         {
-            cluster = await WaitForDcsAsync(cancellationToken);
+            cluster = await WaitForDcsAsync(server => server.IsRunning, cancellationToken);
         }
 
         return cluster is null
@@ -100,8 +124,12 @@ internal sealed class ClusterJoinCheck(
     /// Waits indefinitely for the DCS, because only the DCS shows which node is the leader. Stops waiting if PostgreSQL
     /// is started in the meantime, for example by hand, because a running server needs the HA loop.
     /// </summary>
-    /// <returns>The cluster state; null if PostgreSQL is now running.</returns>
-    private async Task<ClusterState?> WaitForDcsAsync(CancellationToken cancellationToken)
+    /// <param name="needsLoop">Whether the server is in a state in which the agent must not wait.</param>
+    /// <returns>The cluster state; null if the server needs the HA loop.</returns>
+    private async Task<ClusterState?> WaitForDcsAsync(
+        Func<PostgresReading, bool> needsLoop,
+        CancellationToken cancellationToken
+    )
     {
         while (true)
         {
@@ -113,7 +141,7 @@ internal sealed class ClusterJoinCheck(
                 return answered.Cluster;
             }
 
-            if (postgres.Latest.IsRunning)
+            if (needsLoop(postgres.Latest))
             {
                 return null;
             }

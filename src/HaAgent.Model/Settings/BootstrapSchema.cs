@@ -19,11 +19,16 @@ public static class BootstrapSchema
 
     /// <summary>
     /// The first <see href="docs/reference/settings.md#dynamic-configuration">dynamic configuration</see> of the
-    /// cluster.
+    /// cluster. Unless it names a mode, a
+    /// <see href="docs/failures/synchronous-replication.md#the-mode-of-a-new-cluster">new cluster</see> gets
+    /// <c>synchronous_mode: true</c>.
     /// </summary>
     public static readonly Setting<JsonObject?> Dcs = Section.Optional("dcs", Mapping, RequiredByValidation);
 
-    /// <summary>Options of <c>initdb</c>, such as <c>[data-checksums, encoding: UTF8]</c>.</summary>
+    /// <summary>
+    /// Options of <c>initdb</c>, such as <c>[encoding: UTF8]</c>. Data checksums are on unless you list
+    /// <c>no-data-checksums</c>, which works with every version of PostgreSQL.
+    /// </summary>
     public static readonly Setting<JsonNode?> InitDb = Section.Optional("initdb", ToolOptions);
 
     /// <summary>

@@ -20,7 +20,9 @@ public static class SyncSchema
     public static readonly SettingSection Section = new("", SettingScope.Dynamic, "Synchronous replication");
 
     /// <summary>
-    /// Commits wait for standbys, and only such a standby is promoted automatically. See the
+    /// Commits wait for standbys, and only such a standby is promoted automatically. A
+    /// <see href="docs/failures/synchronous-replication.md#the-mode-of-a-new-cluster">new cluster</see> gets
+    /// <c>true</c>. See the
     /// <see href="docs/failures/guarantees.md">guarantees and their exceptions</see>.
     /// </summary>
     public static readonly Setting<SyncMode> Mode = Section.Add("synchronous_mode", ModeType, "off", Critical);

@@ -5,6 +5,7 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Context;
+using HaAgent.Runtime.Ports;
 
 namespace HaAgent.Runtime.Effects;
 
@@ -12,9 +13,10 @@ namespace HaAgent.Runtime.Effects;
 /// Executes the decisions that write or delete a key in the DCS. The event loop does not await a request; the result
 /// arrives as an event that wakes the loop.
 /// </summary>
-internal sealed class DcsRecordEffects(IDcs dcs, LoopServices loop)
+internal sealed class DcsRecordEffects(IDcs dcs, ISettingsSource settings, LoopServices loop)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(2);
 
     private readonly DcsWriter _writer = new(dcs, loop.Logger);
 
@@ -33,6 +35,12 @@ internal sealed class DcsRecordEffects(IDcs dcs, LoopServices loop)
     public void WriteInitialize(NodeView view, Decision.WriteInitializeKey write) =>
         StartWrite("initialize", async () =>
         {
+            // Once the cluster is registered, a restarted agent could no longer tell that it is new.
+            if (MayBeNewCluster(view) && !await TryInitializeSettingsAsync(view))
+            {
+                return WriteOutcome.Unknown;
+            }
+
             foreach (var record in GetRecordsOfEarlierCluster(view))
             {
                 var outcome = await _writer.DeleteAsync(view, record, expected: null);
@@ -128,6 +136,40 @@ internal sealed class DcsRecordEffects(IDcs dcs, LoopServices loop)
             (DcsRecord.History, cluster.History is { IsEmpty: false }),
         ];
         return keys.Where(key => key.Exists).Select(key => key.Record);
+    }
+
+    /// <summary>
+    /// Returns whether this node has bootstrapped a cluster that has no dynamic configuration yet, or the DCS has no
+    /// trace of a cluster.
+    /// </summary>
+    private static bool MayBeNewCluster(NodeView view)
+    {
+        if (view.Cluster is not { Config: null or { IsEmpty: true } } cluster)
+        {
+            return false;
+        }
+
+        var isRegistered = cluster.HasValidInitialize || cluster.Config is not null || !cluster.Unreadable.IsEmpty;
+        var hasHadLeader = cluster.Status.Raw is not null || cluster.History is not null || cluster.Sync.IsActive;
+        var isInUse =
+            cluster.Leader is not null || cluster.Members.Any(member => member.Name != view.Self && member.IsRunning);
+        return view.State.Procedure is Bootstrap || !(isRegistered || hasHadLeader || isInUse);
+    }
+
+    /// <returns>False if the disk has not responded in time.</returns>
+    private async Task<bool> TryInitializeSettingsAsync(NodeView view)
+    {
+        try
+        {
+            await settings
+                .InitializeClusterAsync(isBootstrapped: view.State.Procedure is Bootstrap)
+                .WaitAsync(DiskTimeout, loop.Clock);
+            return true;
+        }
+        catch (TimeoutException)
+        {
+            return false;
+        }
     }
 
     private Task<WriteOutcome> CreateInitializeAsync(NodeView view, string value) =>

@@ -107,7 +107,7 @@ internal sealed class LoopComponents
             {
                 FloatingIp = _dependencies.FloatingIp,
             },
-            new DcsRecordEffects(_dependencies.Dcs, loop),
+            new DcsRecordEffects(_dependencies.Dcs, _dependencies.Settings, loop),
             new RequestEffects(_dependencies.Dcs, _dependencies.Settings, _dependencies.Requests, failsafe, jobs, loop),
             failsafe,
             jobs,

@@ -22,6 +22,16 @@ public interface ISettingsSource
     void Accept(ConfigDocument document);
 
     /// <summary>
+    /// Completes the dynamic configuration of a cluster that has no <c>/config</c> yet with the defaults of a new
+    /// cluster, and saves it in the data directory. Can take as long as the disk hangs.
+    /// </summary>
+    /// <param name="isBootstrapped">
+    /// Whether this agent has created the data directory. If not, nothing changes for data that an agent has managed
+    /// before, because its cluster has merely lost its keys.
+    /// </param>
+    Task InitializeClusterAsync(bool isBootstrapped);
+
+    /// <summary>
     /// Reloads the local configuration. If that fails, the error is logged and the settings stay unchanged.
     /// </summary>
     void ReloadLocal();

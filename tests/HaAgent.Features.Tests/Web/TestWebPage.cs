@@ -100,5 +100,7 @@ internal sealed class TestWebPage : ISettingsSource, IAsyncDisposable
 
     void ISettingsSource.Accept(ConfigDocument document) => throw new NotSupportedException();
 
+    public Task InitializeClusterAsync(bool isBootstrapped) => Task.CompletedTask;
+
     void ISettingsSource.ReloadLocal() => throw new NotSupportedException();
 }

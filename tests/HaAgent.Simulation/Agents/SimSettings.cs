@@ -52,6 +52,8 @@ internal sealed class SimSettings : ISettingsSource
         }
     }
 
+    public Task InitializeClusterAsync(bool isBootstrapped) => Task.CompletedTask;
+
     public void ReloadLocal()
     {
         _configGeneration++;

@@ -77,6 +77,8 @@ public enum LogId
     WatchdogTooShort = 6013,
     ConfigurationReloaded = 6014,
     ChangeNeedsRestart = 6015,
+    SynchronousModeStored = 6090,
+    SynchronousModeNotStored = 6091,
     GuardStarted = 6101,
     RequiredWatchdogUnusable = 6112,
     RecordsLost = 6201,

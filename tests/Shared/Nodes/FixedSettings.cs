@@ -12,5 +12,7 @@ internal sealed class FixedSettings(HaSettings settings) : ISettingsSource
 
     public void Accept(ConfigDocument document) { }
 
+    public Task InitializeClusterAsync(bool isBootstrapped) => Task.CompletedTask;
+
     public void ReloadLocal() { }
 }

@@ -18,6 +18,8 @@ internal sealed class ParsingSettingsSource(string config) : ISettingsSource
         Current = Read(document.Json);
     }
 
+    public Task InitializeClusterAsync(bool isBootstrapped) => Task.CompletedTask;
+
     public void ReloadLocal() { }
 
     private static HaSettings Read(string config) =>

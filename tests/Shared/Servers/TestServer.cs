@@ -118,7 +118,7 @@ internal sealed class TestServer : IAsyncDisposable
             },
             ["bootstrap"] = new JsonObject
             {
-                ["initdb"] = new JsonArray(new JsonObject { ["encoding"] = "UTF8" }, "no-sync"),
+                ["initdb"] = new JsonArray(new JsonObject { ["encoding"] = "UTF8" }, "no-sync", "no-data-checksums"),
             },
         };
         change?.Invoke(configuration);

@@ -19,16 +19,22 @@ public static class DynamicConfigurationCache
 {
     private const string FileName = "patroni.dynamic.json";
 
+    public static string GetPath(string dataDirectory) => Path.Combine(dataDirectory, FileName);
+
+    /// <summary>Returns whether the file is known not to exist. An unreadable or damaged file is not absent.</summary>
+    public static bool IsAbsent(string dataDirectory) =>
+        OptionalRead.Run(() => !UnixFileSystem.Exists(GetPath(dataDirectory)));
+
     /// <summary>Reads the cached configuration.</summary>
     /// <returns>Null if the file is missing, unreadable, or not a JSON object.</returns>
     public static JsonObject? Read(string dataDirectory) =>
-        OptionalRead.Text(Path.Combine(dataDirectory, FileName)) is { } text ? DynamicDocument.Parse(text) : null;
+        OptionalRead.Text(GetPath(dataDirectory)) is { } text ? DynamicDocument.Parse(text) : null;
 
     /// <summary>Replaces the file atomically if its content differs.</summary>
     /// <returns>Null on success, otherwise an error message. The next configuration change retries the write.</returns>
     public static ErrorMessage? Write(string dataDirectory, JsonObject dynamicConfig)
     {
-        var path = Path.Combine(dataDirectory, FileName);
+        var path = GetPath(dataDirectory);
         try
         {
             AtomicFile.WriteIfDifferent(

@@ -20,7 +20,8 @@ namespace HaAgent.Postgres.Provisioning.Bootstrapping;
 internal sealed class ClusterBootstrapper(
     ServerContext context,
     DataDirectoryManager directoryManager,
-    CustomBootstrap customBootstrap
+    CustomBootstrap customBootstrap,
+    Action onCompleting
 )
 {
     private static readonly TimeSpan InitDbTimeout = TimeSpan.FromMinutes(10);
@@ -84,6 +85,7 @@ internal sealed class ClusterBootstrapper(
             session => CreateReplicationAndRewindRolesAsync(session, options),
             cancellationToken
         );
+        onCompleting();
         context.CreationMarker.Remove();
         return null;
     }
@@ -120,7 +122,8 @@ internal sealed class ClusterBootstrapper(
     private async Task<ErrorMessage?> RunInitDbAsync(CancellationToken cancellationToken)
     {
         var options = context.Options;
-        List<string> arguments = [.. options.InitDbArguments];
+        var binary = await context.Binary.GetInfoAsync(cancellationToken);
+        var arguments = ChecksumOption.ApplyTo(options.InitDbArguments, binary?.Version ?? context.Binary.LastVersion);
         if (options.Superuser.Username is { } user)
         {
             arguments.Add($"--username={user}");

@@ -62,9 +62,9 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
         return file;
     }
 
-    /// <summary>Returns whether the saved record is that of another namespace or scope. Blocks on the disk.</summary>
-    public static bool BelongsToOtherCluster(PostgresOptions options, string cluster) =>
-        ReadFile(new SidecarFile(options, NodeRecordFormat.FileName), cluster) is NodeRecordReading.OfOtherCluster;
+    /// <summary>Reads the saved record without opening the file for saves. Blocks on the disk.</summary>
+    public static NodeRecordReading Inspect(PostgresOptions options, string cluster) =>
+        ReadFile(new SidecarFile(options, NodeRecordFormat.FileName), cluster);
 
     public NodeRecord? Read() =>
         _atStartup switch
