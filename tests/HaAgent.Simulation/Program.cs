@@ -16,6 +16,7 @@ internal static class Program
             --from         start with this seed instead of 1
             --dcs          run only the seeds that draw etcd, consul, kubernetes or zookeeper
             --takeover     run only the seeds whose settings allow an early takeover
+            --clean-stops  run only the seeds whose history ends with clean stops and starts
             --first        stop at the first violation
             --invariants   fail only on violations of these invariants
             --no-coverage  do not check the coverage requirements
@@ -61,7 +62,7 @@ internal static class Program
     {
         var arguments = new SimArguments(
             args,
-            flags: ["--takeover", "--first", "--no-coverage", "--quiet"],
+            flags: ["--takeover", "--clean-stops", "--first", "--no-coverage", "--quiet"],
             options: ["--from", "--dcs", "--threads", "--invariants", "--trace"],
             maxOperands: 1
         );
@@ -71,6 +72,7 @@ internal static class Program
         {
             Backend = arguments.GetText("--dcs") is { } dcs ? ParseBackend(dcs) : null,
             RequiresEarlyTakeover = arguments.HasFlag("--takeover"),
+            RequiresCleanStops = arguments.HasFlag("--clean-stops"),
             OnFailure = PrintViolations,
         };
         using (new Timer(_ => PrintProgress(batch, count), state: null, ProgressInterval, ProgressInterval))

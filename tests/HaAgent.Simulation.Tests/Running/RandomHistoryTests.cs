@@ -66,6 +66,7 @@ public class RandomHistoryTests
         Assert.Contains(seeds, FaultPlan.HasRollbacks);
         Assert.Contains(seeds, FaultPlan.HasServiceFaults);
         Assert.Contains(seeds, FaultPlan.HasPermanentFaults);
+        Assert.Contains(seeds, FaultPlan.HasCleanStops);
     }
 
     [Fact]

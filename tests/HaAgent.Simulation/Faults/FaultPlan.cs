@@ -43,6 +43,9 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
     public static bool HasOperation(ulong seed) =>
         !HasPermanentFaults(seed) && SimRandom.Create(seed, "has operation").NextBool(0.6);
 
+    /// <summary>Returns true if the seed's history continues with clean stops and starts instead.</summary>
+    public static bool HasCleanStops(ulong seed) => !HasPermanentFaults(seed) && !HasOperation(seed);
+
     public static FaultPlan FromSeed(ulong seed, TimeSpan from, TimeSpan to)
     {
         var plan = PlanOrdinaryFaults(seed, from, to);

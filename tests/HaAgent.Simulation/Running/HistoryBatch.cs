@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Faults;
 
 namespace HaAgent.Simulation.Running;
 
@@ -40,6 +41,9 @@ internal sealed class HistoryBatch
     /// <summary>If true, seeds whose settings allow no early takeover are skipped and do not count.</summary>
     public bool RequiresEarlyTakeover { get; init; }
 
+    /// <summary>If true, seeds whose history does not end with clean stops are skipped and do not count.</summary>
+    public bool RequiresCleanStops { get; init; }
+
     /// <summary>Called before each history, on its thread. The returned action is called after that history.</summary>
     public Func<SimHistoryRun, Action?>? Observer { get; init; }
 
@@ -61,6 +65,7 @@ internal sealed class HistoryBatch
         _next = -1;
         var seeds = EnumerateSeeds(firstSeed, Backend)
             .Where(seed => !RequiresEarlyTakeover || ClusterPlan.FromSeed(seed).CanTakeOverEarly)
+            .Where(seed => !RequiresCleanStops || FaultPlan.HasCleanStops(seed))
             .Take(checked((int)count))
             .ToArray();
         var workers = Enumerable

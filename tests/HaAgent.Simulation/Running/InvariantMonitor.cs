@@ -92,6 +92,7 @@ internal sealed class InvariantMonitor
         Availability = new(cluster, Judge);
         _failsafeAvailability = new(cluster, Judge, Availability);
         WriteRecovery = new(cluster);
+        CleanStops = new(cluster);
     }
 
     public GroundTruth Truth { get; }
@@ -101,6 +102,8 @@ internal sealed class InvariantMonitor
     public AvailabilityChecker Availability { get; }
 
     public WriteRecoveryChecker WriteRecovery { get; }
+
+    public CleanStopChecker CleanStops { get; }
 
     public void Count(string counter) => _cluster.World.Count(counter);
 
@@ -112,6 +115,7 @@ internal sealed class InvariantMonitor
         _client.AboutToWrite += _dataRemoval.Sample;
         _client.AboutToWrite += Availability.Sample;
         _client.AboutToWrite += WriteRecovery.Sample;
+        _client.AboutToWrite += CleanStops.Sample;
         _client.AboutToWrite += _elections.Sample;
         _client.AboutToWrite += _replicaDivergence.Sample;
         _client.AboutToWrite += _timelines.Sample;
@@ -178,6 +182,7 @@ internal sealed class InvariantMonitor
         servers.CommitAcknowledged += _handovers.OnCommitAcknowledged;
         servers.CommitAcknowledged += _synchronous.OnCommitAcknowledged;
         servers.CommitAcknowledged += WriteRecovery.OnCommitAcknowledged;
+        servers.CommitAcknowledged += CleanStops.OnCommitAcknowledged;
         servers.CommitAcknowledged += _takeovers.OnCommitAcknowledged;
         servers.BecameWritable += OnBecameWritable;
         servers.PromoteIssued += _timelines.OnPromoteIssued;
@@ -243,6 +248,7 @@ internal sealed class InvariantMonitor
         _guardProtocol.OnBecameWritable(node);
         _handovers.OnBecameWritable(node);
         _synchronous.OnBecameWritable(node);
+        CleanStops.OnBecameWritable(node);
         _timelines.OnBecameWritable(server);
         if (
             _promotedAt.Remove(node, out var issuedAt)

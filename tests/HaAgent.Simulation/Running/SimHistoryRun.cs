@@ -64,16 +64,15 @@ internal sealed class SimHistoryRun
 
     public ImmutableArray<Violation> Violations => [.. Cluster.Violations.All];
 
-    /// <summary>
-    /// True if the cluster is healthy, there has been no recent fault, and the lease is long enough to outlast a
-    /// restart of etcd.
-    /// </summary>
-    private bool IsStable =>
+    /// <summary>True if the cluster is healthy, and there has been no recent fault.</summary>
+    private bool IsFreeOfFaults =>
         World.Time.Now > _monitor.Availability.StableFrom
         && _activeFaults.Count == 0
         && Cluster.IsHealthy
-        && !_monitor.Truth.IsDcsRepairPending
-        && Cluster.Config.Timing.Ttl >= ClusterPlan.PatroniMinimumTtl;
+        && !_monitor.Truth.IsDcsRepairPending;
+
+    /// <summary>True if the cluster is free of faults, and the lease outlasts a restart of etcd.</summary>
+    private bool IsStable => IsFreeOfFaults && Cluster.Config.Timing.Ttl >= ClusterPlan.PatroniMinimumTtl;
 
     /// <summary>Runs the history to its end or to the first violation.</summary>
     public void Run()
@@ -133,6 +132,10 @@ internal sealed class SimHistoryRun
         {
             RunOperationPhase();
         }
+        else if (FaultPlan.HasCleanStops(World.Seed) && IsFreeOfFaults && !Cluster.Config.IsPausedInDcs)
+        {
+            RunCleanStopPhase();
+        }
 
         _monitor.Finish();
     }
@@ -151,6 +154,18 @@ internal sealed class SimHistoryRun
         if (RunUntilConverged() && _monitor.Convergence.FindViolation() is { } problem)
         {
             Cluster.Violations.Add("L1", $"after the operation, {problem}");
+        }
+    }
+
+    /// <summary>Continues with clean stops and starts, after which the cluster must recover again.</summary>
+    private void RunCleanStopPhase()
+    {
+        BeginScriptedPhase("the phase of clean stops begins");
+        _monitor.CleanStops.OnFaultsEnded();
+        var phase = new CleanStopPhase(CreateContext(World.CreateRandom("clean stops")));
+        if (phase.Run().All(RunUntil) && RunUntilConverged() && _monitor.Convergence.FindViolation() is { } problem)
+        {
+            Cluster.Violations.Add("L1", $"after the clean stops, {problem}");
         }
     }
 
