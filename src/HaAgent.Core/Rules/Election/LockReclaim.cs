@@ -41,12 +41,13 @@ internal static class LockReclaim
     /// <returns>Null if there was no rollback, or if it was noticed at least one <c>ttl</c> ago.</returns>
     public static Instant? GetDeadline(NodeView view)
     {
-        if (view.State.Dcs.Rollback is not { } rollback)
+        // A node that has been down since the snapshot cannot detect the rollback, but reads the others' reports.
+        if ((view.State.Dcs.Rollback?.NoticedAt ?? view.State.Dcs.RollbackReportedAt) is not { } noticedAt)
         {
             return null;
         }
 
-        var deadline = rollback.NoticedAt + view.Settings.Ttl;
+        var deadline = noticedAt + view.Settings.Ttl;
         return view.At < deadline ? deadline : null;
     }
 

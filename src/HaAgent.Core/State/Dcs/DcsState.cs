@@ -58,6 +58,11 @@ public sealed record DcsState
     /// <summary>The DCS rollback that has not been repaired yet; otherwise null.</summary>
     public DcsRollback? Rollback { get; internal init; }
 
+    /// <summary>
+    /// When this node first saw a member key report a rollback; null once the cluster has a leader and no such report.
+    /// </summary>
+    public Instant? RollbackReportedAt { get; private init; }
+
     /// <summary>Whether a DCS rollback was detected since this agent started.</summary>
     public bool HasRolledBack { get; internal init; }
 
@@ -97,8 +102,13 @@ public sealed record DcsState
         var orphanedSince = isSameOrphan ? LeaderOrphanedSince : at;
         var previous = Last ?? cluster;
         var hasNewLeader = cluster.Leader is not null && cluster.LeaderName != previous.LeaderName;
+        var isRollbackReported = cluster.Members.Any(member => member.ReportsDcsRollback);
+
+        // The reporting member may stop during the election, which does not end the old primary's lease.
+        var earlierReport = isRollbackReported || cluster.IsUnlocked ? RollbackReportedAt : null;
         return this with
         {
+            RollbackReportedAt = isRollbackReported ? earlierReport ?? at : earlierReport,
             LeaderOrphanedSince = cluster.OrphanedLeaderVersion is null ? null : orphanedSince,
             LeaderChangedAt = hasNewLeader ? at : LeaderChangedAt,
             TimelineReservedAt = cluster.Timelines.Highest == previous.Timelines.Highest ? TimelineReservedAt : at,
