@@ -26,20 +26,19 @@ internal static class RememberedTimelines
     }
 
     /// <summary>
-    /// Returns the timeline that a polled member remembers. A Patroni member reports only its own timeline, which may
-    /// come from a manual promotion. A member's own timeline is therefore used only if the DCS may have been rolled
-    /// back, or if this node found its name in the leader key without an election.
+    /// Returns the timeline that a polled member remembers, or its server's timeline if that is newer and counts.
     /// </summary>
+    /// <remarks>
+    /// A Patroni member remembers no timeline, and an agent misses that of a leader which never published it. But a
+    /// server's timeline may come from a manual promotion. It therefore counts only if the DCS may have been rolled
+    /// back, or if this node found its name in the leader key without an election.
+    /// </remarks>
     private static Timeline GetFromResponse(NodeView view, PeerResponse.Answered response)
     {
-        if (response.RememberedTimeline is { IsKnown: true } known)
-        {
-            return known;
-        }
-
+        var remembered = response.RememberedTimeline ?? Timeline.Unknown;
         var isInherited = view.HasLeaderKey() && view.State.Leadership.Origin == LockOrigin.Inherited;
         return (isInherited || view.IsDcsRollbackSuspected()) && !response.Tags.NoFailover
-            ? response.Timeline
-            : Timeline.Unknown;
+            ? Timeline.Max(remembered, response.Timeline)
+            : remembered;
     }
 }
