@@ -1,5 +1,6 @@
 using HaAgent.Core.Node;
 using HaAgent.Core.State.Election;
+using HaAgent.Core.State.Server;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Rules.Election;
@@ -15,7 +16,7 @@ internal static class LockReclaim
         var mayStillReclaim = isInTime && !view.Guard.HasFired && !view.State.Server.IsBeingFenced;
         var isSameCluster = view.Cluster is not null && !view.HasSystemIdMismatch();
         var isLatestLeader = view.IsDcsFromBeforeUpgrade() || (isSameCluster && !MightHaveSuccessor(view));
-        return mayStillReclaim && view.IsRunning() && isLatestLeader;
+        return mayStillReclaim && view.IsRunning() && HasLeaderRole(view) && isLatestLeader;
     }
 
     /// <summary>
@@ -49,6 +50,19 @@ internal static class LockReclaim
 
         var deadline = noticedAt + view.Settings.Ttl;
         return view.At < deadline ? deadline : null;
+    }
+
+    /// <summary>
+    /// A server of unknown role gets a provisional authority so that it is fenced in time, but it may be a replica.
+    /// </summary>
+    private static bool HasLeaderRole(NodeView view)
+    {
+        var server = view.State.Server;
+        var isPrimary =
+            server.Role == LocalRole.Unknown
+                ? view.Directory() is { HasStandbySignal: false }
+                : server.Role == LocalRole.Primary;
+        return isPrimary || server.MayBePromoting || view.Settings.Standby is not null;
     }
 
     /// <summary>Returns whether the member in the leader key might have been promoted later than this server.</summary>
