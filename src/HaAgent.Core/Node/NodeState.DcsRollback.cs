@@ -74,9 +74,11 @@ public sealed partial record NodeState
 
         // One restore can be detected in two successive snapshots, so keep the findings of the earlier detection.
         var earlier = Dcs.Rollback;
+        var highestTimeline = Timeline.Max(Data.Record.RememberedTimeline, Dcs.Last?.HighestTimeline ?? default);
         return rollback with
         {
             WasLeader = earlier?.WasLeader ?? Dcs.LastWithLeader?.LeaderName == self,
+            HighestTimeline = earlier?.HighestTimeline ?? highestTimeline,
             WasAgentDown = rollback.WasAgentDown || earlier?.WasAgentDown == true,
             HasLostMajority = rollback.HasLostMajority || earlier?.HasLostMajority == true,
             HasRegainedMajority = rollback.HasRegainedMajority || earlier?.HasRegainedMajority == true,

@@ -191,7 +191,8 @@ internal static class SyncElection
         var remembered = view.State.Data.Record.Sync;
         var rollback = view.State.Dcs.Rollback;
         var missing = CountMissingVotes(view, remembered);
-        if (rollback is { WasLeader: true, HasSeenLastChanges: true } && remembered.Leader == view.Self)
+        var wasLeader = rollback is { WasLeader: true, HasSeenLastChanges: true } && remembered.Leader == view.Self;
+        if (wasLeader && !HasNewTimelineSinceRollback(view))
         {
             return missing;
         }
@@ -204,6 +205,11 @@ internal static class SyncElection
             lacksAnyVote ? 1 : 0
         );
     }
+
+    /// <summary>A member that was promoted after the rollback may have commits that the last leader lacks.</summary>
+    private static bool HasNewTimelineSinceRollback(NodeView view) =>
+        Timeline.Max(view.State.Data.Record.RememberedTimeline, view.Cluster?.HighestTimeline ?? default)
+        > view.State.Dcs.Rollback?.HighestTimeline;
 
     private static IEnumerable<NodeName> GetPeersVotingForThisNode(NodeView view) =>
         Candidates

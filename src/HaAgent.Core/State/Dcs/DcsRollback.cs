@@ -15,6 +15,9 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
     /// <summary>Whether the last leader that this node saw before the rollback was this node itself.</summary>
     public bool WasLeader { get; init; }
 
+    /// <summary>The highest timeline that this node knew of before the rollback.</summary>
+    public Timeline HighestTimeline { get; init; }
+
     /// <summary>The versions of the leader key and of the leader's member key when the rollback was noticed.</summary>
     public (DcsVersion? Key, DcsVersion? Member) LeaderVersions { get; init; }
 
