@@ -57,6 +57,26 @@ public class ForkedTimelineElectionTests
     public void Loses_WhenOnAbandonedBranch(uint timeline, ulong position, ReasonId reason) =>
         Assert.Equal(reason, Decider.Decide(AfterFork(timeline, position)).Decision.Reason.Id);
 
+    /// <summary>Timeline 2 has ended too, at 0x4800000. Of each pair of positions, exactly one must yield.</summary>
+    [Theory]
+    [InlineData(1u, 0x5000000ul, 1u, 0x3000000ul)] // The loser has not reached the switch point.
+    [InlineData(1u, 0x4000000ul, 1u, 0x5000000ul)] // The winner ends exactly at the switch point.
+    [InlineData(2u, 0x4900000ul, 1u, 0x5000000ul)] // Both branches are abandoned, the winner's one later.
+    public void RanksAbandonedBranch_BelowItsSwitchPoint(uint timeline, ulong winner, uint loserTimeline, ulong loser)
+    {
+        static ReasonId Decide(uint timeline, ulong position, uint peerTimeline, ulong peerPosition) =>
+            Decider
+                .Decide(
+                    AfterFork(timeline, position)
+                        .WithPeer("c", peerPosition, timeline: peerTimeline)
+                        .WithCluster(c => c with { History = [Fork, new(new(2), new(0x4800000), "", null, null)] })
+                )
+                .Decision.Reason.Id;
+
+        Assert.Equal(ReasonId.AcquiringAsBestCandidate, Decide(timeline, winner, loserTimeline, loser));
+        Assert.Equal(ReasonId.PeerIsAhead, Decide(loserTimeline, loser, timeline, winner));
+    }
+
     /// <summary>
     /// Builds an election after a promotion to timeline 2 whose leader was lost before writing <c>/history</c>.
     /// </summary>

@@ -34,6 +34,22 @@ public class QuorumElectionTests
             HasQuorum(Election(localTimeline, position).WithPeer("c", peerPosition, timeline: peerTimeline))
         );
 
+    /// <summary>Timeline 1 ended at <see cref="DefaultLsn"/>, and its WAL up to there has commits to keep.</summary>
+    [Theory]
+    [InlineData(DefaultLsn, DefaultLsn + 8, true)]
+    [InlineData(DefaultLsn - 8, DefaultLsn + 8, false)]
+    [InlineData(DefaultLsn + 8, DefaultLsn - 8, true)]
+    [InlineData(DefaultLsn + 8, DefaultLsn, false)] // The peer wins this election.
+    public void CountsAbandonedBranch_UpToItsSwitchPoint(ulong position, ulong peerPosition, bool counts) =>
+        Assert.Equal(
+            counts,
+            HasQuorum(
+                Election(1, position)
+                    .WithPeer("c", peerPosition, timeline: 1)
+                    .WithCluster(c => c with { History = [new(new(1), new(DefaultLsn), "", null, null)] })
+            )
+        );
+
     [Fact]
     public void IgnoresVote_WhilePeerReplaysLocalWal() =>
         Assert.False(

@@ -33,6 +33,23 @@ internal static class AbandonedBranch
         return isPastSwitchPoint || (name == view.Self && HasMissedPromotion(view));
     }
 
+    /// <summary>Returns the LSN up to which a member's WAL is known to be part of the cluster's history.</summary>
+    /// <returns>
+    /// The position itself, unless it lies on an abandoned branch. In that case, the switch point of the branch, which
+    /// is unknown if <c>/history</c> does not record it.
+    /// </returns>
+    public static Lsn GetEndInHistory(NodeView view, NodeName name, Timeline reportedTimeline, Lsn position)
+    {
+        if (!Contains(view, name, reportedTimeline, position))
+        {
+            return position;
+        }
+
+        var timeline = GetMemberTimeline(view, name, reportedTimeline);
+        var line = view.Cluster?.History?.FirstOrDefault(line => line.ParentTimeline == timeline);
+        return line?.SwitchPoint ?? Lsn.Unknown;
+    }
+
     /// <summary>Returns whether this replica is kept out of the current election by the branch of its WAL.</summary>
     /// <remarks>
     /// That is the case if it has diverged or, outside a standby cluster, if it has missed a promotion. Such a replica

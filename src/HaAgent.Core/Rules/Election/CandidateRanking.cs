@@ -9,9 +9,6 @@ namespace HaAgent.Core.Rules.Election;
 internal static class CandidateRanking
 {
     /// <summary>Returns a candidate that has more of the cluster's WAL than this node; null if there is none.</summary>
-    /// <remarks>
-    /// A position on an abandoned branch ranks below any position in the cluster's history, whatever its LSN.
-    /// </remarks>
     public static (NodeName Name, Lsn Position)? FindCandidateAhead(NodeView view)
     {
         foreach (var (reading, peer) in GetRivals(view))
@@ -21,11 +18,7 @@ internal static class CandidateRanking
                 continue;
             }
 
-            var isOnBetterBranch =
-                IsOnAbandonedBranch(view)
-                && peer.Timeline.IsKnown
-                && !AbandonedBranch.Contains(view, reading.Name, peer.Timeline, peer.Position);
-            if (peer.Position > view.Position() || isOnBetterBranch)
+            if (CompareWal(view, reading.Name, peer) > 0)
             {
                 return (reading.Name, peer.Position);
             }
@@ -59,7 +52,7 @@ internal static class CandidateRanking
         return better.FirstOrNull();
     }
 
-    /// <summary>Returns the standbys that have reported a position, and could be elected.</summary>
+    /// <summary>Returns the standbys that could be elected, and have reported at least as much WAL.</summary>
     private static IEnumerable<(PeerReading Reading, PeerResponse.Answered Peer)> GetRivals(NodeView view)
     {
         foreach (var member in Candidates.GetElectable(view))
@@ -72,15 +65,34 @@ internal static class CandidateRanking
 
             var mayLead = peer.InRecovery && !peer.Tags.NoFailover && !peer.WatchdogFailed;
             var isOnOldTimeline = peer.Timeline.IsKnown && peer.Timeline < Candidates.GetRequiredTimeline(view);
-            var isOnWorseBranch =
-                AbandonedBranch.Contains(view, member.Name, peer.Timeline, peer.Position) && !IsOnAbandonedBranch(view);
-            if (mayLead && peer.Position.IsKnown && !isOnOldTimeline && !isOnWorseBranch)
+            if (mayLead && peer.Position.IsKnown && !isOnOldTimeline && CompareWal(view, member.Name, peer) >= 0)
             {
                 yield return (reading, peer);
             }
         }
     }
 
-    private static bool IsOnAbandonedBranch(NodeView view) =>
-        AbandonedBranch.Contains(view, view.Self, view.Timeline(), view.Position());
+    /// <summary>Returns a positive number if the peer has more of the cluster's WAL, and zero for the same.</summary>
+    private static int CompareWal(NodeView view, NodeName name, PeerResponse.Answered peer)
+    {
+        if (!peer.Timeline.IsKnown)
+        {
+            return peer.Position.CompareTo(view.Position());
+        }
+
+        var own = GetWalRank(view, view.Self, view.Timeline(), view.Position());
+        return GetWalRank(view, name, peer.Timeline, peer.Position).CompareTo(own);
+    }
+
+    /// <summary>A position on an abandoned branch ranks just below its switch point, whatever its LSN.</summary>
+    private static (Lsn EndInHistory, bool IsInHistory, Lsn Position) GetWalRank(
+        NodeView view,
+        NodeName name,
+        Timeline timeline,
+        Lsn position
+    )
+    {
+        var end = AbandonedBranch.GetEndInHistory(view, name, timeline, position);
+        return (end, end == position, position);
+    }
 }

@@ -224,7 +224,7 @@ internal static class SyncElection
     /// <remarks>
     /// LSNs are comparable only within one history. A peer on a newer timeline has the commits of a later leader, as
     /// well as all commits that were acknowledged earlier. WAL on an abandoned branch contains no commit that must be
-    /// kept.
+    /// kept, but the WAL before its switch point does.
     /// </remarks>
     private static bool HasAllCommitsOfPeer(NodeView view, NodeName name, PeerResponse.Answered peer)
     {
@@ -234,12 +234,18 @@ internal static class SyncElection
             return false;
         }
 
+        var localEnd = AbandonedBranch.GetEndInHistory(view, view.Self, localTimeline, view.Position());
         if (AbandonedBranch.Contains(view, name, peer.Timeline, peer.Position))
         {
-            return true;
+            return AbandonedBranch.GetEndInHistory(view, name, peer.Timeline, peer.Position) <= localEnd;
         }
 
-        if (peer.Timeline > localTimeline || AbandonedBranch.Contains(view, view.Self, localTimeline, view.Position()))
+        if (AbandonedBranch.Contains(view, view.Self, localTimeline, view.Position()))
+        {
+            return peer.Position < localEnd;
+        }
+
+        if (peer.Timeline > localTimeline)
         {
             return false;
         }
