@@ -170,6 +170,12 @@ internal sealed class SynchronousModeChecker
             return;
         }
 
+        // CheckCommitsOf judges a commit that the leader itself has lost. No choice of standbys can protect it.
+        if (!ack.Server.Contains(ack))
+        {
+            return;
+        }
+
         // Ignore a standby whose disk was reverted. The leader cannot know of the revert immediately, so that standby
         // must abstain from the election on its own.
         var lacking = sync
