@@ -31,7 +31,8 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantJudge judge)
     private readonly Dictionary<SimNode, TimeSpan> _mayAbstainUntil = [];
     private readonly HashSet<SimNode> _promoting = [];
 
-    public void OnPromoteIssued(SimNode node) => _promoting.Add(node);
+    /// <summary>Called when an agent starts the <c>pre_promote</c> script, or issues a promotion.</summary>
+    public void OnPromotionStarted(SimNode node) => _promoting.Add(node);
 
     public void OnBecameWritable(SimNode node)
     {

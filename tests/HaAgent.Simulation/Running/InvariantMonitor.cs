@@ -133,6 +133,7 @@ internal sealed class InvariantMonitor
         _cluster.IterationCompleted += (node, status) => OnIterationCompleted(node, status.Decision.Reason.Id);
         _cluster.IterationCompleted += (_, status) => CountShortTtl(status);
         _cluster.IterationCompleted += CheckEndOfWait;
+        _cluster.IterationCompleted += TrackPrePromote;
         _cluster.IterationCompleted += _callbacks.OnIterationCompleted;
         _cluster.IterationCompleted += _takeovers.OnIterationCompleted;
         _cluster.CallbackRun += _callbacks.OnCallback;
@@ -270,7 +271,7 @@ internal sealed class InvariantMonitor
 
         _promotedAt[node] = _cluster.World.Time.Now;
         _promotions.OnPromoteIssued(node);
-        _elections.OnPromoteIssued(node);
+        _elections.OnPromotionStarted(node);
         _prePromote.OnPromoteIssued(node);
         _guardProtocol.OnPromoteIssued(node);
     }
@@ -297,6 +298,14 @@ internal sealed class InvariantMonitor
                 "rules",
                 $"{node} waits for {reason} (rule {status.RuleId}), which has no declared end"
             );
+        }
+    }
+
+    private void TrackPrePromote(SimNode node, NodeStatus status)
+    {
+        if (status.Decision is Decision.StartJob { Job: JobSpec.PrePromote })
+        {
+            _elections.OnPromotionStarted(node);
         }
     }
 
