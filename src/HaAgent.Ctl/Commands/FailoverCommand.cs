@@ -59,7 +59,11 @@ internal sealed class FailoverCommand : CtlCommand
                 throw new CtlException("A failover needs a specific candidate. Name it with --candidate.");
             }
 
-            await DryRunReport.RunAsync(args, context, new OperatorRequest.Failover(new NodeName(name), args.Has(AllowDataLoss)));
+            await DryRunReport.RunAsync(
+                args,
+                context,
+                new OperatorRequest.Failover(new NodeName(name), args.Has(AllowDataLoss))
+            );
             return;
         }
 
@@ -89,7 +93,7 @@ internal sealed class FailoverCommand : CtlCommand
     /// Refuses to discard the WAL of another member. The client checks that too, because the request may go to Patroni,
     /// or straight to the DCS if the leader is unreachable.
     /// </summary>
-    /// <exception cref="CtlException">Another member has more WAL, and the operator has not allowed its loss.</exception>
+    /// <exception cref="CtlException">Another member has more WAL, and its loss is not allowed.</exception>
     private static async Task CheckWalAsync(CtlContext context, LeaderChange change, string candidate)
     {
         if (change.AllowDataLoss)

@@ -115,7 +115,11 @@ internal static class ConditionText
         // A manual failover overrides the conditions of this kind.
         if (
             rule.Method == ElectionRules.WaitIfDataIsOutdated
-            || reason.Id is ReasonId.PrimaryMayBeRunning or ReasonId.PrimaryMissedResume or ReasonId.QuorumNotReached or ReasonId.RecordTooNew
+            || reason.Id
+                is ReasonId.PrimaryMayBeRunning
+                    or ReasonId.PrimaryMissedResume
+                    or ReasonId.QuorumNotReached
+                    or ReasonId.RecordTooNew
         )
         {
             return ConditionKind.OutdatedData;

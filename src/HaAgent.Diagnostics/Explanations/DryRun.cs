@@ -95,7 +95,7 @@ public sealed class DryRun
         }
     }
 
-    /// <summary>Returns why a manual failover would discard WAL that another member has; null if it would not.</summary>
+    /// <summary>Returns why a manual failover would discard WAL of another member; null if it would not.</summary>
     public static string? FindDiscardedWal(ClusterSurvey survey, NodeName candidate)
     {
         var view = ReconstructedView.CreateAfterPoll(

@@ -137,7 +137,12 @@ internal sealed class RequestEffects(
                 await RequestLeaderChangeAsync(
                     view,
                     pending,
-                    FailoverRecord.Write(NodeName.None, failover.Candidate, scheduledAt: null, allowDataLoss: failover.AllowDataLoss)
+                    FailoverRecord.Write(
+                        NodeName.None,
+                        failover.Candidate,
+                        scheduledAt: null,
+                        allowDataLoss: failover.AllowDataLoss
+                    )
                 );
                 break;
 

@@ -286,7 +286,11 @@ public class DryRunTests
         Assert.All([lagging.WithoutLeader(), lagging.Down("a")], survey =>
         {
             AssertFails(survey, Failover("b"), "c has WAL that b lacks");
-            Assert.Contains("c has WAL that b lacks", DryRun.FindDiscardedWal(survey, new("b")), StringComparison.Ordinal);
+            Assert.Contains(
+                "c has WAL that b lacks",
+                DryRun.FindDiscardedWal(survey, new("b")),
+                StringComparison.Ordinal
+            );
             Assert.Null(DryRun.FindDiscardedWal(survey, new("c")));
         });
     }

@@ -44,7 +44,10 @@ public class CleanStopTests : DataLossTestBase
             ["archive_command"] = archiveCommand,
         };
         var leader = await StartAsync(
-            TwoNodes with { DcsOverrides = new() { ["postgresql"] = new JsonObject { ["parameters"] = parameters } } }
+            TwoNodes with
+            {
+                DcsOverrides = new() { ["postgresql"] = new JsonObject { ["parameters"] = parameters } },
+            }
         );
         var replica = GetOtherNode(leader);
         await using var writer = WriterClient.Start([leader.ConnectionString], WriteInterval);

@@ -176,7 +176,9 @@ internal sealed partial class ScenarioRunner
     private string? CheckLastRefusal(string expected)
     {
         var actual = GetLastRefusal();
-        return actual?.StartsWith(expected, StringComparison.Ordinal) == true ? null : $"the last refusal is: {actual ?? "none yet"}";
+        return actual?.StartsWith(expected, StringComparison.Ordinal) == true
+            ? null
+            : $"the last refusal is: {actual ?? "none yet"}";
     }
 
     private string? CheckLastCallbacks(SimNode node, string expected)

@@ -145,7 +145,10 @@ internal static class ElectionRules
     /// <remarks>The other members yield to a request without a time limit, so a refusal must clear it.</remarks>
     private static Decision? ClearFailoverThatLosesWal(NodeView view)
     {
-        if (!Eligibility.IsManualFailoverCandidate(view) || view.GetFailoverRequest() is not { AllowDataLoss: false } request)
+        if (
+            !Eligibility.IsManualFailoverCandidate(view)
+            || view.GetFailoverRequest() is not { AllowDataLoss: false } request
+        )
         {
             return null;
         }

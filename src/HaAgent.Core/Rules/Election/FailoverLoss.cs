@@ -30,7 +30,8 @@ internal static class FailoverLoss
         // A running leader hands over only when the candidate has all WAL.
         var followsLeader = status.IsStreaming && GetStatus(view, cluster.LeaderName) is { InRecovery: false };
         var isDataIntact = candidate != view.Self || Eligibility.CheckData(view) is null;
-        var isSynchronous = SyncElection.IsRequiredStandby(view, candidate) && !view.State.Server.CommitsLocallyByDefault;
+        var isSynchronous =
+            SyncElection.IsRequiredStandby(view, candidate) && !view.State.Server.CommitsLocallyByDefault;
         return followsLeader
             || (isSynchronous && isDataIntact)
             || cluster.IsFinalLsnReachedAt(new(status.Timeline, status.Position));
@@ -45,14 +46,14 @@ internal static class FailoverLoss
         }
 
         // WAL on an abandoned branch does not count, whatever its LSN.
-        var isCandidateAbandoned = AbandonedBranch.Contains(view, candidate, own.Timeline, own.Position);
+        var ownEnd = AbandonedBranch.GetEndInHistory(view, candidate, own.Timeline, own.Position);
         var better =
             from name in Candidates.GetOthers(view).Select(peer => peer.Name).Append(view.Self)
             let status = GetStatus(view, name)
             where name != candidate && status is not null && CouldLead(view, name, status)
-            where !AbandonedBranch.Contains(view, name, status.Timeline, status.Position)
-            where status.Position > own.Position || isCandidateAbandoned
-            orderby status.InRecovery descending, status.Position descending
+            let end = AbandonedBranch.GetEndInHistory(view, name, status.Timeline, status.Position)
+            where end > ownEnd
+            orderby status.InRecovery descending, end descending
             select new Facts
             {
                 Node = name,

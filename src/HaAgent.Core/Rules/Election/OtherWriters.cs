@@ -65,7 +65,10 @@ internal static class OtherWriters
         var lastState = view.State.Peers.Servers.GetValueOrDefault(found.Member)?.State;
         var wasRoleUnknown = lastState is RemoteServerState.Unreachable or RemoteServerState.Rejected;
         return wasRoleUnknown && PausedPrimary.MayKeepWriting(view, found.Member)
-            ? found with { Evidence = MissedResume }
+            ? found with
+            {
+                Evidence = MissedResume,
+            }
             : found;
     }
 

@@ -189,7 +189,9 @@ internal static class SwitchoverChecks
         var isSelfHealthy = view.Postgres.Sql is SqlReading.Answered && !view.Settings.Tags.NoFailover;
         if ((isSelfCandidate && isSelfHealthy) || peers.Any(peer => IsHealthy(Candidates.GetReading(view, peer.Name))))
         {
-            var result = EvaluateWal(view, request) ?? EvaluateDisk(view, request, peers) ?? EvaluateSlots(view, request, candidates);
+            var result = EvaluateWal(view, request)
+                ?? EvaluateDisk(view, request, peers)
+                ?? EvaluateSlots(view, request, candidates);
             return mayBecomeReady && result is AdmissionResult.Rejected ? new AdmissionResult.Deferred() : result;
         }
 

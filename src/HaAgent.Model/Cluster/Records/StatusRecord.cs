@@ -17,8 +17,8 @@ public static class StatusRecord
     public const string FinalTimelineField = "haagent_final_timeline";
 
     /// <summary>
-    /// The JSON field for <see cref="ClusterStatus.CleanlyStopped"/>. It is at the top level, so that the next status of
-    /// any primary erases it, also one that runs Patroni.
+    /// The JSON field for <see cref="ClusterStatus.CleanlyStopped"/>. It is at the top level, so that the next status
+    /// of any primary erases it, also one that runs Patroni.
     /// </summary>
     private const string CleanStopField = "haagent_clean_stop";
 
@@ -108,7 +108,12 @@ public static class StatusRecord
     /// The timeline on which the primary stopped at <paramref name="optime"/>. Omitted from the JSON if unknown.
     /// </param>
     /// <param name="cleanlyStopped">The leader if its primary was shut down cleanly; otherwise none.</param>
-    public static string WithOptime(string? stored, Lsn optime, Timeline finalTimeline = default, NodeName cleanlyStopped = default)
+    public static string WithOptime(
+        string? stored,
+        Lsn optime,
+        Timeline finalTimeline = default,
+        NodeName cleanlyStopped = default
+    )
     {
         var old = JsonInput.Parse(stored);
         var record = new JsonObject
@@ -136,7 +141,11 @@ public static class StatusRecord
         record.Remove(PausedField);
         if (pause is not null)
         {
-            record[PausedField] = new JsonObject { ["leader"] = pause.Name.Value, ["commits_wait"] = pause.CommitsWait };
+            record[PausedField] = new JsonObject
+            {
+                ["leader"] = pause.Name.Value,
+                ["commits_wait"] = pause.CommitsWait,
+            };
         }
 
         return JsonText.Compact(record);

@@ -30,7 +30,10 @@ internal sealed class WalChunkExchange(ServerContext context, ServerMonitor moni
         try
         {
             return await context.Disk.RunAsync(
-                () => MayWriteWal(reading) ? null : WalChunkFiles.Read(context.DataDirectory, directory.SystemIdentifier, start, finalLsn),
+                () =>
+                    MayWriteWal(reading)
+                        ? null
+                        : WalChunkFiles.Read(context.DataDirectory, directory.SystemIdentifier, start, finalLsn),
                 DiskTimeout
             );
         }

@@ -18,7 +18,11 @@ internal static class CleanStopExamples
 
     private static readonly RuleExample[] LeaderExamples =
     [
-        Expect<JobSpec.SendWal>(ReasonId.SendingMissingWal, "The agent is exiting, and both members lack WAL", Exiting()),
+        Expect<JobSpec.SendWal>(
+            ReasonId.SendingMissingWal,
+            "The agent is exiting, and both members lack WAL",
+            Exiting()
+        ),
         Expect<JobSpec.SendWal>(
             ReasonId.SendingMissingWal,
             "The agent is exiting, and /sync lists neither member",
@@ -128,7 +132,9 @@ internal static class CleanStopExamples
         var shutDownAt = Given.Now - TimeSpan.FromSeconds(downSeconds);
         var confirming = handover.WithStep(SwitchoverStep.Confirming).WithShutdown(shutDownAt, new(Checkpoint), new(1));
         return StoppedLeader()
-            .WithState(s => s.With(new() { Procedure = confirming with { ShutdownCheckpointEnd = new(CheckpointEnd) } }));
+            .WithState(s =>
+                s.With(new() { Procedure = confirming with { ShutdownCheckpointEnd = new(CheckpointEnd) } })
+            );
     }
 
     private static Given StoppedLeader() =>
@@ -167,5 +173,6 @@ internal static class CleanStopExamples
                 }
             );
 
-    private static Given Restarted(this Given given) => given.WithState(s => s with { Dcs = s.Dcs.WithoutFormerLeader() });
+    private static Given Restarted(this Given given) =>
+        given.WithState(s => s with { Dcs = s.Dcs.WithoutFormerLeader() });
 }

@@ -34,8 +34,14 @@ internal static class ManualFailoverExamples
             Requested().WithCluster(c => c with { Failover = c.Failover with { AllowDataLoss = true } })
         ),
         Acquires("The member with more WAL is down", Requested().WithUnreachablePeer("c")),
-        Acquires("The member with more WAL has nofailover", Requested().WithPeer("c", Ahead, tags: t => t with { NoFailover = true })),
-        Acquires("The other member's WAL is on an abandoned branch", Requested().WithSwitchPoint(Given.DefaultLsn.Value)),
+        Acquires(
+            "The member with more WAL has nofailover",
+            Requested().WithPeer("c", Ahead, tags: t => t with { NoFailover = true })
+        ),
+        Acquires(
+            "The other member's WAL is on an abandoned branch",
+            Requested().WithSwitchPoint(Given.DefaultLsn.Value)
+        ),
         Acquires("The candidate is the synchronous standby", Requested().WithSyncStandbys(quorum: 0, "b")),
         Acquires(
             "The candidate lacks only the shutdown checkpoint",
@@ -46,7 +52,10 @@ internal static class ManualFailoverExamples
     private static readonly RuleExample[] AdmissionExamples =
     [
         Rejects("Without a leader, another standby has more WAL", Leaderless().WithPeer("c", Ahead)),
-        Rejects("The receiving standby has more WAL", Given.Replica("c").Running(inRecovery: true, Ahead).WithUnreachablePeer("a").WithAllPeersPolled()),
+        Rejects(
+            "The receiving standby has more WAL",
+            Given.Replica("c").Running(inRecovery: true, Ahead).WithUnreachablePeer("a").WithAllPeersPolled()
+        ),
         Rejects("The candidate does not stream from the healthy leader", Leader(candidateStreams: false)),
         Admits("The candidate streams from the healthy leader", Leader(candidateStreams: true)),
         Admits("The operator allows the loss", Leader(candidateStreams: false), allowDataLoss: true),
@@ -79,8 +88,7 @@ internal static class ManualFailoverExamples
             given.WithRestRequest(new OperatorRequest.Failover(new("b"), allowDataLoss))
         );
 
-    private static Given Leaderless() =>
-        Given.Replica().WithLeaderLost().WithUnreachablePeer("a", PeerFailure.Refused);
+    private static Given Leaderless() => Given.Replica().WithLeaderLost().WithUnreachablePeer("a", PeerFailure.Refused);
 
     private static Given Requested() => Leaderless().WithPeer("c", Ahead).WithFailoverRequest("", "b");
 

@@ -9,7 +9,7 @@ using static HaAgent.Core.Tests.Rules.Examples.RuleExample;
 
 namespace HaAgent.Core.Tests.Rules.Examples;
 
-/// <summary>Rule examples for the election on <c>b</c> after the leader <c>a</c> has lost its lease in a pause.</summary>
+/// <summary>Rule examples for the election on <c>b</c> after <c>a</c> has lost its lease in a pause.</summary>
 internal static class ResumeExamples
 {
     public static readonly RuleExample[] All =
@@ -22,13 +22,21 @@ internal static class ResumeExamples
         Waits("Only the agent's port refuses connections", Resumed().WithUnreachablePeer("a", PeerFailure.Refused)),
         Waits("The agent responds without a position", Resumed().WithUnreachablePeer("a", PeerFailure.NoPosition)),
         Waits("The server rejects the query", Resumed().WithPeerServer("a", RemoteServerState.Rejected)),
-        Waits("Another standby can confirm the commits", Resumed().WithSyncStandbys(quorum: 1, "b", "c").WithPeer("c", 1)),
+        Waits(
+            "Another standby can confirm the commits",
+            Resumed().WithSyncStandbys(quorum: 1, "b", "c").WithPeer("c", 1)
+        ),
         Waits("The leader has recorded local commits", Resumed(commitsWait: false).WithSyncStandbys(quorum: 0, "b")),
         Waits(
             "A role commits locally",
             Resumed()
                 .WithSyncStandbys(quorum: 0, "b")
-                .With(v => v with { Postgres = v.Postgres with { Sql = v.Sql()! with { HasLocalCommitOverride = true } } })
+                .With(v =>
+                    v with
+                    {
+                        Postgres = v.Postgres with { Sql = v.Sql()! with { HasLocalCommitOverride = true } },
+                    }
+                )
         ),
         Waits("The leader runs Patroni, and its last member key showed the pause", AfterSeeing(leaderPauses: true)),
         Acquires("The paused leader's server has exited", Resumed().WithPeerServer("a", RemoteServerState.Stopped)),
@@ -69,8 +77,16 @@ internal static class ResumeExamples
     private static Given AfterSeeing(bool leaderPauses)
     {
         var paused = Given.Replica().Build().Cluster!;
-        var resumed = paused with { Members = paused.Members.SetItem(0, paused.Members[0] with { Pause = leaderPauses }) };
+        var resumed = paused with
+        {
+            Members = paused.Members.SetItem(0, paused.Members[0] with { Pause = leaderPauses }),
+        };
         return Election()
-            .WithState(s => s with { Dcs = s.Dcs.WithPause(paused, isPaused: true).WithPause(resumed, isPaused: false) });
+            .WithState(s =>
+                s with
+                {
+                    Dcs = s.Dcs.WithPause(paused, isPaused: true).WithPause(resumed, isPaused: false),
+                }
+            );
     }
 }

@@ -283,7 +283,12 @@ internal static class WriteFaultExamples
         Expect<Decision.ClearFailoverRequest>(
             ReasonId.SwitchoverWouldLoseWal,
             "A switchover is requested, the disk hangs, and the end of the WAL is unknown",
-            Given.Primary().WithWriteFault(WriteFault.DiskHung, seconds: 3).NotResponding().WithAllPeersPolled().WithFailoverRequest("a", "b")
+            Given
+                .Primary()
+                .WithWriteFault(WriteFault.DiskHung, seconds: 3)
+                .NotResponding()
+                .WithAllPeersPolled()
+                .WithFailoverRequest("a", "b")
         ),
         Expect<Decision.RejectRequest>(
             ReasonId.RequestRejected,

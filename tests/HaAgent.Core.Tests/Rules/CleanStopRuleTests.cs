@@ -10,7 +10,7 @@ using HaAgent.Shared.Nodes;
 namespace HaAgent.Core.Tests.Rules;
 
 /// <summary>Tests which releases of the leader lock count as a clean stop.</summary>
-public class CleanStopTests
+public class CleanStopRuleTests
 {
     private static readonly Lsn Checkpoint = new(CleanStopExamples.Checkpoint);
 
