@@ -107,7 +107,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IConfigValidator, IRe
         _replicaCreator = new ReplicaCreator(context, _directoryManager, _backlog, _replaced);
         _divergenceInspector = new DivergenceInspector(context);
         _divergedWalSaver = new DivergedWalSaver(context);
-        _rewind = new PgRewind(context, _backlog, _applier, SaveDivergedWalAsync);
+        _rewind = new PgRewind(context, _backlog, _applier, _divergedWalSaver);
         _slotCopier = new LogicalSlotCopier(context);
         _remotePrimaryLocator = new RemotePrimaryLocator(context);
     }
@@ -393,8 +393,8 @@ public sealed class LocalPostgresServer : IPostgresServer, IConfigValidator, IRe
         );
     }
 
-    public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken cancellationToken) =>
-        Task.Run(() => _divergedWalSaver.SaveAsync(facts, cancellationToken), CancellationToken.None);
+    public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, bool leaderHasAllCommits, CancellationToken cancellationToken) =>
+        Task.Run(() => _divergedWalSaver.SaveAsync(facts, leaderHasAllCommits, cancellationToken), CancellationToken.None);
 
     /// <summary>For ten minutes, lets a rewind or a removal of the data discard WAL that cannot be saved.</summary>
     public void AllowWalLoss() => _context.WalSave.Waive();
@@ -405,12 +405,12 @@ public sealed class LocalPostgresServer : IPostgresServer, IConfigValidator, IRe
     public Task<RewindResult?> PrepareRewindAsync(CancellationToken cancellationToken) =>
         RunJobAndPollAsync(() => _rewind.PrepareAsync(cancellationToken));
 
-    public Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken) =>
+    public Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken, bool leaderHasAllCommits = false) =>
         RunJobAndPollAsync(async () =>
         {
             var resolved = await _remotePrimaryLocator.FindAsync(leader, cancellationToken);
             return await _archiver.SuspendForAsync(
-                () => _rewind.RunAsync(resolved, cancellationToken),
+                () => _rewind.RunAsync(resolved, leaderHasAllCommits, cancellationToken),
                 cancellationToken
             );
         });

@@ -91,8 +91,8 @@ internal static class Waits
 
     public static readonly WaitEnd.Operator UnsavedWal = new(
         "A repair would destroy WAL that cannot be saved",
-        "The member may hold the only copy of WAL that the archive lacks, or haagent.diverged_wal.required is on",
-        "Fix archiving or make room in haagent.diverged_wal.dir, or accept the loss of that WAL.",
+        "The member may hold the only copy of acknowledged commits, or of WAL that the archive lacks",
+        "Free space in haagent.diverged_wal.dir, raise its max_size and reload, or fix archiving. Or accept the loss of that WAL.",
         commands => commands.AllowWalLoss()
     );
 

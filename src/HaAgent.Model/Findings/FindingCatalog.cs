@@ -188,7 +188,8 @@ public static class FindingCatalog
 
     /// <summary>
     /// The creation or the rewind of a replica keeps failing, or waits because it would destroy
-    /// <see href="docs/diagnose/troubleshooting.md#a-former-primary-has-unarchived-wal">WAL that cannot be saved</see>.
+    /// <see href="docs/diagnose/troubleshooting.md#a-former-primary-has-unarchived-wal">unarchived</see> or
+    /// <see href="docs/failures/failover.md#when-the-diverged-wal-cannot-be-saved">diverged</see> WAL.
     /// </summary>
     public static readonly FindingKind RepairFailing = Add("repair_failing", Failover);
 

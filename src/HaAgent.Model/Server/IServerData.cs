@@ -32,8 +32,11 @@ public interface IServerData : IServerProbe
     /// safe while a standby runs. <see cref="RewindAsync"/> saves this WAL automatically.
     /// </summary>
     /// <param name="facts">The result of <see cref="CollectDivergenceFactsAsync"/>.</param>
-    /// <returns>Failure only if the WAL could not be saved and <c>haagent.diverged_wal.required</c> is on.</returns>
-    Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken cancellationToken);
+    /// <param name="leaderHasAllCommits">
+    /// Whether the leader is known to have every acknowledged commit. By default, a repair then does not need the save.
+    /// </param>
+    /// <returns>Failure only if the save is incomplete, and a repair must wait for it.</returns>
+    Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, bool leaderHasAllCommits, CancellationToken cancellationToken);
 
     /// <summary>
     /// Prepares a stopped server for pg_rewind without contacting the leader. A crashed server first runs crash
@@ -46,7 +49,8 @@ public interface IServerData : IServerProbe
     /// Runs pg_rewind against <paramref name="leader"/>, after any steps of <see cref="PrepareRewindAsync"/> that are
     /// still needed.
     /// </summary>
-    Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken);
+    /// <param name="leaderHasAllCommits">See <see cref="SaveDivergedWalAsync"/>.</param>
+    Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken, bool leaderHasAllCommits = false);
 
     /// <summary>Selects the programs of the server's major version for a copy of it.</summary>
     /// <returns>Why this member has no such programs; null if it has, or if the version is unknown.</returns>

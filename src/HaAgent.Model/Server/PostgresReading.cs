@@ -45,8 +45,11 @@ public sealed record PostgresReading(DataDirectory Directory, ServerProcess Proc
     /// <summary>The number of WAL files from the server's time as primary that the agent has yet to archive.</summary>
     public int UnarchivedWalFiles { get; init; }
 
-    /// <summary>Whether the last rewind or removal of the data was postponed because WAL could not be saved.</summary>
-    public bool IsWalSaveBlocked { get; init; }
+    /// <summary>
+    /// Why WAL could not be saved, if that has postponed the last rewind or removal of the data; otherwise null. The
+    /// text is a clause without paths, because it is published.
+    /// </summary>
+    public string? WalSaveObstacle { get; init; }
 
     /// <summary>How the running server's files differed from what the agent wrote, at the last comparison.</summary>
     public FileDrift Drift { get; init; }

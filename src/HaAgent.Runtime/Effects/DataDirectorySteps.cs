@@ -96,16 +96,16 @@ internal sealed class DataDirectorySteps(
     /// Compares the local timeline with the leader's. If the local WAL has diverged, saves that WAL before a
     /// restartpoint or a shutdown recycles it.
     /// </summary>
-    public async Task<JobResult> CheckDivergenceAsync(Upstream leader, CancellationToken cancellationToken)
+    public async Task<JobResult> CheckDivergenceAsync(JobSpec.CheckDivergence check, CancellationToken cancellationToken)
     {
-        var facts = await data.CollectDivergenceFactsAsync(leader, cancellationToken);
+        var facts = await data.CollectDivergenceFactsAsync(check.Leader, cancellationToken);
         var isKnownToDiffer = DivergenceDetector.HasDiverged(facts) == true || facts.IsSameTimeline == false;
         if (isKnownToDiffer)
         {
             try
             {
                 // A failure is ignored here, because the save is retried before any repair.
-                await data.SaveDivergedWalAsync(facts, cancellationToken);
+                await data.SaveDivergedWalAsync(facts, check.LeaderHasAllCommits, cancellationToken);
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {
@@ -138,7 +138,7 @@ internal sealed class DataDirectorySteps(
             return new JobResult.Failed(PermissionDeniedMessage);
         }
 
-        var result = await data.RewindAsync(rewind.Leader, cancellationToken);
+        var result = await data.RewindAsync(rewind.Leader, cancellationToken, rewind.LeaderHasAllCommits);
         return new JobResult.Rewound(result.Outcome, result.Detail);
     }
 
@@ -163,7 +163,7 @@ internal sealed class DataDirectorySteps(
             var facts = await data.CollectDivergenceFactsAsync(leader, cancellationToken);
             if (discard.Reason != DiscardReason.Requested && IsLeaderPrimaryOfCluster(facts, systemIdentifier))
             {
-                var saved = await data.SaveDivergedWalAsync(facts, cancellationToken);
+                var saved = await data.SaveDivergedWalAsync(facts, discard.LeaderHasAllCommits, cancellationToken);
                 if (!saved.Succeeded)
                 {
                     return JobResult.From(saved);

@@ -271,7 +271,7 @@ internal sealed class JobRunner(
         // Mounting a file system on the data directory stops the server and replaces its files. The result would then
         // combine facts from two data directories.
         var wasRunning = postgres.Latest.IsRunning;
-        var result = await Data.CheckDivergenceAsync(check.Leader, cancellationToken);
+        var result = await Data.CheckDivergenceAsync(check, cancellationToken);
         return wasRunning && !postgres.Latest.IsRunning
             ? new JobResult.DivergenceChecked(new() { Error = "PostgreSQL has stopped during the comparison" })
             : result;

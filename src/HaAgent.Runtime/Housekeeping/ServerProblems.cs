@@ -97,10 +97,9 @@ internal static class ServerProblems
             };
         }
 
-        if (view.Postgres.IsWalSaveBlocked && !view.IsRunning())
+        if (view.Postgres.WalSaveObstacle is { } obstacle && !view.IsRunning())
         {
-            const string Cause = "the repair waits, because it would destroy WAL that cannot be saved";
-            return AskOperator(view, RepairFailing, Cause, Waits.UnsavedWal, view.Self);
+            return AskOperator(view, RepairFailing, $"the repair waits, because {obstacle}", Waits.UnsavedWal, view.Self);
         }
 
         return DescribeFailingRepair(view) is { } cause

@@ -51,9 +51,9 @@ internal sealed class SimRewindJobs(
     /// <summary>Saves the unarchived WAL before a repair.</summary>
     public ErrorMessage? SaveUnarchivedWal()
     {
-        var isSaved = context.Server.WalVolume.TrySave();
-        cache.Publish(cache.Latest with { IsWalSaveBlocked = !isSaved });
-        return isSaved ? null : "the unarchived WAL cannot be saved";
+        var obstacle = context.Server.WalVolume.TrySave() ? null : "the unarchived WAL cannot be saved";
+        cache.Publish(cache.Latest with { WalSaveObstacle = obstacle });
+        return obstacle;
     }
 
     public async Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken)

@@ -16,8 +16,16 @@ namespace HaAgent.Tests.Versions;
 /// <summary>The names that operators put into configuration files, units and alert rules.</summary>
 public sealed class NameRecordedSampleTests
 {
+    /// <summary>The released defaults that lost data, and that were replaced as CHANGELOG.md describes.</summary>
+    private static readonly string[] ReplacedDefaults = ["haagent.diverged_wal.required: Boolean, default false"];
+
     [Fact]
-    public void KeepsLocalSettings() => AssertOffered("settings/local.txt", DescribeChildren(AgentSchema.Local, ""));
+    public void KeepsLocalSettings()
+    {
+        var offered = DescribeChildren(AgentSchema.Local, "").ToList();
+        var replaced = ReplacedDefaults.Where(fact => offered.Contains(fact.Split(", default")[0]));
+        AssertOffered("settings/local.txt", offered.Concat(replaced));
+    }
 
     [Fact]
     public void KeepsDynamicSettings() =>

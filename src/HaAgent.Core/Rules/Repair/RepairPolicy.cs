@@ -1,6 +1,7 @@
 using HaAgent.Core.Node;
 using HaAgent.Core.State.Repair;
 using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Rules.Repair;
 
@@ -36,6 +37,28 @@ internal static class RepairPolicy
             is ControlState.ShutDown
                 or ControlState.ShutDownInRecovery
                 or ControlState.InArchiveRecovery;
+
+    /// <summary>
+    /// Returns whether the local timeline has ended with an unforced election from <c>/sync</c>. The diverged WAL then
+    /// has no acknowledged commit, and a strict pair must not refuse writes until that WAL is saved.
+    /// </summary>
+    /// <remarks>
+    /// The setting alone is no proof, because synchronous mode may have been turned on after the failover. Only a node
+    /// that had this data in synchronous mode has an acknowledged position. If the leader lacks that position,
+    /// <see cref="MustKeepData"/> prevents the repair altogether.
+    /// </remarks>
+    public static bool WasLeaderElectedFromSyncKey(NodeView view)
+    {
+        var record = view.State.Data.Record;
+        var since = record.Acknowledged.Timeline;
+        if (!AcknowledgedWal.IsTracked(view) || !since.IsKnown || record.MayAllWalBeAcknowledged)
+        {
+            return false;
+        }
+
+        var last = Timeline.Max(since, view.GetDirectoryTimeline());
+        return view.Cluster is { } cluster && !cluster.Timelines.LeftByForce.Any(left => left >= since && left <= last);
+    }
 
     private static bool MayRewind(NodeView view) => view.Settings.UsePgRewind && !MustKeepData(view);
 

@@ -155,7 +155,8 @@ internal static class RepairRules
             ? "the local timeline has diverged"
             : "PostgreSQL was not shut down cleanly and may have diverged";
         var reason = new Reason(ReasonId.RewindNeeded, new Facts { Node = leader.Name, Text = cause });
-        return JobDecisions.StartRepair(view, new JobSpec.Rewind(leader), reason);
+        var job = new JobSpec.Rewind(leader) { LeaderHasAllCommits = RepairPolicy.WasLeaderElectedFromSyncKey(view) };
+        return JobDecisions.StartRepair(view, job, reason);
     }
 
     private static Decision? RemoveDataDirectory(NodeView view)
@@ -167,17 +168,21 @@ internal static class RepairRules
 
         if (view.State.Divergence.State == RewindState.Failed && RepairPolicy.MayRemoveAfterFailedRewind(view))
         {
-            var job = new JobSpec.Discard(DiscardReason.RewindFailed, leader);
-            return JobDecisions.StartRepair(view, job, ReasonId.RemoveAfterFailedRewind);
+            return Remove(DiscardReason.RewindFailed, ReasonId.RemoveAfterFailedRewind);
         }
 
         if (view.State.Divergence.State == RewindState.Needed && RepairPolicy.MayRemoveDivergedData(view))
         {
-            var job = new JobSpec.Discard(DiscardReason.DivergedTimelines, leader);
-            return JobDecisions.StartRepair(view, job, ReasonId.RemoveAfterDivergence);
+            return Remove(DiscardReason.DivergedTimelines, ReasonId.RemoveAfterDivergence);
         }
 
         return null;
+
+        Decision? Remove(DiscardReason cause, ReasonId reason)
+        {
+            var job = new JobSpec.Discard(cause, leader) { LeaderHasAllCommits = RepairPolicy.WasLeaderElectedFromSyncKey(view) };
+            return JobDecisions.StartRepair(view, job, reason);
+        }
     }
 
     private static Decision? WaitForRepair(NodeView view)
@@ -272,7 +277,7 @@ internal static class RepairRules
     internal static Decision? StartComparison(NodeView view, Upstream leader, bool isForIncompleteRecord = false)
     {
         var reason = new Reason(ReasonId.CheckingDivergence, new Facts { Node = leader.Name });
-        var job = new JobSpec.CheckDivergence(leader) { IsForIncompleteRecord = isForIncompleteRecord };
+        var job = new JobSpec.CheckDivergence(leader) { IsForIncompleteRecord = isForIncompleteRecord, LeaderHasAllCommits = RepairPolicy.WasLeaderElectedFromSyncKey(view) };
         return JobDecisions.StartRepair(view, job, reason);
     }
 

@@ -260,12 +260,18 @@ public closed record JobSpec
         /// <summary>Whether the check runs because the standby waits for the rest of an incomplete record.</summary>
         public bool IsForIncompleteRecord { get; init; }
 
+        /// <inheritdoc cref="Rewind.LeaderHasAllCommits"/>
+        public bool LeaderHasAllCommits { get; init; }
+
         public override string Label => $"comparing timelines with {Leader.Name}";
     }
 
     /// <summary>Runs pg_rewind.</summary>
     public sealed record Rewind(Upstream Leader) : JobSpec
     {
+        /// <summary>Whether the diverged WAL has no acknowledged commit, so that it need not be saved.</summary>
+        public bool LeaderHasAllCommits { get; init; }
+
         public override string Label => $"running pg_rewind from {Leader.Name}";
     }
 
@@ -290,6 +296,9 @@ public closed record JobSpec
     {
         /// <summary>Whether pg_basebackup will create the new data, regardless of the configured methods.</summary>
         public bool ForceBaseBackup { get; init; }
+
+        /// <inheritdoc cref="Rewind.LeaderHasAllCommits"/>
+        public bool LeaderHasAllCommits { get; init; }
 
         public override string Label =>
             Reason switch

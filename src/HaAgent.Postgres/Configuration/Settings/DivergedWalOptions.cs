@@ -11,8 +11,11 @@ namespace HaAgent.Postgres.Configuration.Settings;
 /// <param name="Directory"><c>dir</c>, an absolute path. Null selects the default location.</param>
 /// <param name="MaxSize"><c>max_size</c>, the limit in bytes on all saved WAL. Zero disables saving.</param>
 /// <param name="MaxAge"><c>max_age</c>, after which saved WAL is deleted.</param>
-/// <param name="IsRequired"><c>required</c>: whether a failure to save postpones the rewind or removal.</param>
-internal sealed record DivergedWalOptions(string? Directory, long MaxSize, TimeSpan MaxAge, bool IsRequired)
+/// <param name="IsRequired">
+/// <c>required</c>: whether an incomplete save postpones the rewind or removal. If null, it does so unless the leader
+/// has every acknowledged commit.
+/// </param>
+internal sealed record DivergedWalOptions(string? Directory, long MaxSize, TimeSpan MaxAge, bool? IsRequired)
 {
     public static DivergedWalOptions Default { get; } = Read([], dataDirectory: "");
 
@@ -33,7 +36,7 @@ internal sealed record DivergedWalOptions(string? Directory, long MaxSize, TimeS
             );
         }
 
-        return options.IsRequired && options.MaxSize == 0
+        return options.IsRequired == true && options.MaxSize == 0
             ? throw DivergedWalSchema.IsRequired.CreateError(
                 root,
                 "contradicts max_size: 0, which disables saving. Remove either one."

@@ -35,6 +35,7 @@ internal static class DivergedWalSchema
     /// <summary>Older saves are deleted. Move a save elsewhere to keep it.</summary>
     public static readonly Setting<TimeSpan> MaxAge = Section.Add("max_age", Duration(60, int.MaxValue), "14d");
 
-    /// <summary>Postpones the rewind or removal until the save succeeds.</summary>
-    public static readonly Setting<bool> IsRequired = Section.Add("required", Flag, false);
+    /// <summary>Postpones a rewind or an automatic removal until all diverged WAL is saved.</summary>
+    /// <value>on, except after an unforced election in synchronous mode</value>
+    public static readonly Setting<bool?> IsRequired = Section.Optional("required", Flag.OrNull());
 }

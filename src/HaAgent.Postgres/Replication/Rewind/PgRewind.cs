@@ -8,15 +8,13 @@ using HaAgent.Postgres.Server.Control;
 using HaAgent.Postgres.Server.Monitoring;
 using HaAgent.Postgres.Server.Processes;
 using HaAgent.Postgres.Wal.Archiving;
+using HaAgent.Postgres.Wal.Diverged;
 using HaAgent.Postgres.Wal.Files;
 using Npgsql;
 
 namespace HaAgent.Postgres.Replication.Rewind;
 
 /// <summary>Synchronizes a diverged data directory with the leader by running <c>pg_rewind</c>.</summary>
-/// <param name="saveDivergedWal">
-/// Saves the WAL that the rewind will discard. See <see cref="IServerData.SaveDivergedWalAsync"/>.
-/// </param>
 /// <remarks>
 /// A marker file exists while <c>pg_rewind</c> runs. If the marker is left behind, the data directory may be partly
 /// overwritten and must be reinitialized.
@@ -25,7 +23,7 @@ internal sealed class PgRewind(
     ServerContext context,
     ArchiveBacklog backlog,
     ConfigurationApplier applier,
-    Func<DivergenceFacts, CancellationToken, Task<StepResult>> saveDivergedWal
+    DivergedWalSaver divergedWal
 )
 {
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(5);
@@ -41,10 +39,11 @@ internal sealed class PgRewind(
     public async Task<RewindResult?> PrepareAsync(CancellationToken cancellationToken) =>
         await CatchIoErrorsAsync(() => PrepareDataDirectoryAsync(cancellationToken));
 
-    public async Task<RewindResult> RunAsync(Upstream leader, CancellationToken cancellationToken)
+    /// <inheritdoc cref="IServerData.RewindAsync"/>
+    public async Task<RewindResult> RunAsync(Upstream leader, bool leaderHasAllCommits, CancellationToken cancellationToken)
     {
         var startedAt = context.Now;
-        var result = (await CatchIoErrorsAsync(async () => await RewindAsync(leader, cancellationToken)))!;
+        var result = (await CatchIoErrorsAsync(async () => await RewindAsync(leader, leaderHasAllCommits, cancellationToken)))!;
         if (result.Outcome == RewindOutcome.Done)
         {
             PgLog.StepDone(context.Log, "rewind", (context.Now - startedAt).TotalSeconds);
@@ -125,7 +124,7 @@ internal sealed class PgRewind(
         return Report(RewindOutcome.NotStarted, detail);
     }
 
-    private async Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken)
+    private async Task<RewindResult> RewindAsync(Upstream leader, bool leaderHasAllCommits, CancellationToken cancellationToken)
     {
         if (!UpstreamAddress.TryParse(leader.ConnUrl, out var address))
         {
@@ -155,7 +154,7 @@ internal sealed class PgRewind(
             // Save the diverged WAL before pg_rewind discards it. That WAL is still complete, because any crash
             // recovery above was run without recycling segments.
             var facts = await new DivergenceInspector(context).CollectFactsAsync(leader, cancellationToken);
-            if (await saveDivergedWal(facts, cancellationToken) is { Succeeded: false } saveResult)
+            if (await divergedWal.SaveAsync(facts, leaderHasAllCommits, cancellationToken) is { Succeeded: false } saveResult)
             {
                 return Report(RewindOutcome.NotStarted, saveResult.Detail);
             }

@@ -19,13 +19,14 @@ internal sealed class WalSaveRequirement(ServerClient context)
     public void Waive() => Volatile.Write(ref _waivedUntilTicks, (context.Now + WaiverDuration).Ticks);
 
     /// <summary>Records that a save has failed, and returns whether the repair must wait.</summary>
-    public bool TryBeginWait()
+    /// <param name="obstacle">See <see cref="Model.Server.PostgresReading.WalSaveObstacle"/>.</param>
+    public bool TryBeginWait(string obstacle)
     {
         var mustWait = context.Now.Ticks >= Volatile.Read(ref _waivedUntilTicks);
-        context.Readings.Update(before => before with { IsWalSaveBlocked = mustWait });
+        context.Readings.Update(before => before with { WalSaveObstacle = mustWait ? obstacle : null });
         return mustWait;
     }
 
     /// <summary>Records that no unsaved WAL delays the repair any longer.</summary>
-    public void EndWait() => context.Readings.Update(before => before with { IsWalSaveBlocked = false });
+    public void EndWait() => context.Readings.Update(before => before with { WalSaveObstacle = null });
 }

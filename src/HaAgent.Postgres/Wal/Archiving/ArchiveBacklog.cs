@@ -310,7 +310,7 @@ internal sealed class ArchiveBacklog(ServerContext context)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            if (context.WalSave.TryBeginWait())
+            if (context.WalSave.TryBeginWait("the unarchived WAL cannot be saved"))
             {
                 throw new IOException(
                     $"the unarchived WAL in {kept.Root} cannot be saved: {e.Message}. Fix archiving, set haagent.diverged_wal.dir, or run \"{context.WalSave.Command}\"",

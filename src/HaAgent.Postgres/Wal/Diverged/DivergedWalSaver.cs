@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
@@ -19,6 +20,8 @@ namespace HaAgent.Postgres.Wal.Diverged;
 /// </remarks>
 internal sealed class DivergedWalSaver : IDisposable
 {
+    private const string UnwritableDirectory = "the diverged WAL cannot be copied to haagent.diverged_wal.dir";
+
     private static readonly TimeSpan PruneInterval = TimeSpan.FromMinutes(1);
 
     private readonly ServerContext _context;
@@ -38,14 +41,19 @@ internal sealed class DivergedWalSaver : IDisposable
     private string WalDirectory => Path.Combine(_context.DataDirectory, "pg_wal");
 
     /// <inheritdoc cref="IServerData.SaveDivergedWalAsync"/>
-    public async Task<StepResult> SaveAsync(DivergenceFacts facts, CancellationToken cancellationToken)
+    public async Task<StepResult> SaveAsync(DivergenceFacts facts, bool leaderHasAllCommits, CancellationToken cancellationToken)
     {
         var startedAt = _context.Now;
         await _archiveLock.WaitAsync(cancellationToken);
+        Shortfall? shortfall = null;
         ErrorMessage? problem;
         try
         {
-            problem = await StepRunner.TryAsync(() => TrySaveAsync(facts, cancellationToken));
+            problem = await StepRunner.TryAsync(async () =>
+            {
+                shortfall = await TrySaveAsync(facts, cancellationToken);
+                return shortfall?.Detail;
+            });
         }
         finally
         {
@@ -58,12 +66,13 @@ internal sealed class DivergedWalSaver : IDisposable
             return StepResult.Ok(_context.Now - startedAt);
         }
 
-        if (Options.IsRequired && _context.WalSave.TryBeginWait())
+        var isRequired = Options.IsRequired ?? !leaderHasAllCommits;
+        if (isRequired && _context.WalSave.TryBeginWait(shortfall?.Cause ?? UnwritableDirectory))
         {
             DivergedWalLog.Failed(
                 _context.Log,
                 problem.Text,
-                $"The repair waits, as haagent.diverged_wal.required is on. To end the wait, run \"{_context.WalSave.Command}\""
+                $"The repair waits until that WAL is saved. To discard it instead, run \"{_context.WalSave.Command}\""
             );
             return StepResult.Failed($"the diverged WAL could not be saved: {problem}", _context.Now - startedAt);
         }
@@ -78,8 +87,8 @@ internal sealed class DivergedWalSaver : IDisposable
     public void Dispose() => _pruneTimer.Dispose();
 
     /// <summary>Saves the diverged WAL, if there is any.</summary>
-    /// <returns>An error message, or null on success.</returns>
-    private async Task<ErrorMessage?> TrySaveAsync(DivergenceFacts facts, CancellationToken cancellationToken)
+    /// <returns>Null if all diverged WAL that is still in <c>pg_wal</c> has been saved.</returns>
+    private async Task<Shortfall?> TrySaveAsync(DivergenceFacts facts, CancellationToken cancellationToken)
     {
         // If the rewind marker exists, a rewind or removal of the data directory was interrupted. In that case pg_wal
         // no longer holds the local history, and the WAL was already saved before that operation began.
@@ -112,15 +121,15 @@ internal sealed class DivergedWalSaver : IDisposable
 
         if (archive is null)
         {
-            return DivergedWalArchive.NoLocationMessage;
+            return new(UnwritableDirectory, DivergedWalArchive.NoLocationMessage);
         }
 
         return archive.IsInside(_context.DataDirectory, WalDirectory)
-            ? $"{archive.Root} is inside the data directory or its pg_wal. Change haagent.diverged_wal.dir"
+            ? new(UnwritableDirectory, $"{archive.Root} is inside the data directory or its pg_wal. Change haagent.diverged_wal.dir")
             : await SaveSegmentsAsync(archive, branch, segments, cancellationToken);
     }
 
-    private async Task<ErrorMessage?> SaveSegmentsAsync(
+    private async Task<Shortfall?> SaveSegmentsAsync(
         DivergedWalArchive archive,
         DivergedBranch branch,
         List<WalSegment> segments,
@@ -129,25 +138,34 @@ internal sealed class DivergedWalSaver : IDisposable
     {
         archive.Prune(Options, _context.Clock.GetUtcNow(), _context.Log);
         var segmentSize = segments[0].Size;
-        var budget = Options.MaxSize - ExcludeAlreadySaved(archive, branch, segments);
-        var withinSizeLimit = SelectSegments(branch, segments, budget / segmentSize);
+        var savedBytes = ExcludeAlreadySaved(archive, branch, segments);
+        var withinSizeLimit = SelectSegments(branch, segments, (Options.MaxSize - savedBytes) / segmentSize);
         foreach (var range in branch.GetRanges(segments.Except(withinSizeLimit)))
         {
             DivergedWalLog.OverLimit(_context.Log, range.Start, range.End);
         }
 
         // Use at most half of the free space. The data directory may be on the same file system, and pg_rewind leaves
-        // the data directory unusable if it runs out of space.
+        // the data directory unusable if it runs out of space. Earlier saves count toward that half, or else the
+        // attempts of a postponed rewind would fill the disk.
         var freeBytes = new DriveInfo(UnixFileSystem.FindNearestExistingDirectory(archive.Root)).AvailableFreeSpace;
-        var withinFreeSpace = SelectSegments(branch, withinSizeLimit, freeBytes / 2 / segmentSize);
+        var withinFreeSpace = SelectSegments(branch, withinSizeLimit, (freeBytes - savedBytes) / 2 / segmentSize);
         if (withinFreeSpace.Count > 0)
         {
             await WriteAsync(archive, branch, withinFreeSpace, cancellationToken);
         }
 
-        return branch.GetRanges(withinSizeLimit.Except(withinFreeSpace)) is [var first, ..] unsaved
-            ? $"{archive.Root} has too little free space for the WAL from {first.Start} to {unsaved[^1].End}"
-            : null;
+        if (branch.GetRanges(segments.Except(withinFreeSpace)) is not [var first, ..] unsaved)
+        {
+            return null;
+        }
+
+        var size = Quantities.FormatBytes(savedBytes + (segments.Count * segmentSize));
+        var cause =
+            withinSizeLimit.Count < segments.Count
+                ? $"the diverged WAL ({size}) exceeds haagent.diverged_wal.max_size"
+                : $"the diverged WAL ({size}) exceeds half of the space in haagent.diverged_wal.dir";
+        return new(cause, $"{cause}, so {archive.Root} lacks the WAL from {first.Start} to {unsaved[^1].End}");
     }
 
     /// <summary>Removes from <paramref name="segments"/> those that an earlier save already contains.</summary>
@@ -266,4 +284,9 @@ internal sealed class DivergedWalSaver : IDisposable
             }
         }
     }
+
+    /// <summary>Why some or all of the diverged WAL is not saved.</summary>
+    /// <param name="Cause">See <see cref="PostgresReading.WalSaveObstacle"/>.</param>
+    /// <param name="Detail">The text for the log, which may have paths.</param>
+    private sealed record Shortfall(string Cause, string Detail);
 }

@@ -63,7 +63,7 @@ public class DivergedWalPlanningTests
     {
         var options = Read(JsonNode.Parse("""{ "dir": "/data/a2/", "max_size": "2GB", "max_age": "36h" }"""));
 
-        Assert.Equal(new("/data/a2", 2L << 30, TimeSpan.FromHours(36), false), options.DivergedWal);
+        Assert.Equal(new("/data/a2", 2L << 30, TimeSpan.FromHours(36), null), options.DivergedWal);
         Assert.Equal("/data/a2/demo-a-5432", DivergedWalArchive.Locate(options)?.Root);
     }
 

@@ -57,7 +57,7 @@ public partial class DivergedWalSaverTests
             Path.Combine(GetSaveRoot(a), "20200101T000000.000Z_tl1_0-1.incomplete")
         );
 
-        await CreateJobSteps(a).CheckDivergenceAsync(b.Upstream, TestServer.Cancellation);
+        await CreateJobSteps(a).CheckDivergenceAsync(new(b.Upstream), TestServer.Cancellation);
         Assert.Equal(lost, await ReadSavedCommitsAsync(a));
 
         await a.StopAsync();
@@ -95,7 +95,7 @@ public partial class DivergedWalSaverTests
         File.Delete(segments[^3].FilePath);
         var older = CreateFakeSave(a, "20200101T000000.000Z_tl1_0-1", TimeSpan.FromDays(1));
 
-        await CreateJobSteps(a).CheckDivergenceAsync(b.Upstream, TestServer.Cancellation);
+        await CreateJobSteps(a).CheckDivergenceAsync(new(b.Upstream), TestServer.Cancellation);
 
         Assert.Equal([lost[1]], await ReadSavedCommitsAsync(a));
         AssertLogged(a, $"to {segments[^2].Start} is no longer in pg_wal");
@@ -104,26 +104,69 @@ public partial class DivergedWalSaverTests
     }
 
     [Theory]
-    [InlineData(false, RewindOutcome.Done)]
-    [InlineData(true, RewindOutcome.NotStarted)]
+    [InlineData(null, null, false, RewindOutcome.NotStarted)]
+    [InlineData(null, null, true, RewindOutcome.Done)]
+    [InlineData("required", "true", true, RewindOutcome.NotStarted)]
+    [InlineData("required", "false", false, RewindOutcome.Done)]
+    [InlineData("max_size", "0", false, RewindOutcome.Done)]
     [Slow]
-    public async Task RewindsAfterFailedSave_UnlessSaveIsRequired(bool required, RewindOutcome expected)
+    public async Task PostponesRewindAfterFailedSave_UnlessSaveIsOptional(
+        string? setting,
+        string? value,
+        bool leaderHasAllCommits,
+        RewindOutcome expected
+    )
     {
-        await using var a = await TestServer.StartPrimaryAsync(change: WithSetting("required", required));
+        await using var a = await TestServer.StartPrimaryAsync(change: setting is null ? null : WithSetting(setting, value!));
         await using var b = await a.StartReplicaAsync("b");
         var lost = await DivergeAsync(a, b, segments: 1);
         await a.StopAsync();
         await File.WriteAllTextAsync(GetSaveRoot(a), "not a directory", TestServer.Cancellation);
 
-        await RewindAsync(a, b, expected);
+        var result = await a.Server.RewindAsync(b.Upstream, TestServer.Cancellation, leaderHasAllCommits);
 
-        AssertLogged(a, "Error 4942 Could not save the diverged WAL");
-        if (required)
+        Assert.Equal(expected, result.Outcome);
+        if (expected == RewindOutcome.NotStarted)
         {
+            AssertLogged(a, "Error 4942 Could not save the diverged WAL");
             File.Delete(GetSaveRoot(a));
             await RewindAsync(a, b, RewindOutcome.Done);
             Assert.Equal(lost, await ReadSavedCommitsAsync(a));
         }
+
+        Assert.Null(a.Server.Latest.WalSaveObstacle);
+    }
+
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task KeepsDataOverMaxSize_UntilLimitIsRaisedOrLossIsAllowed(bool allowsLoss)
+    {
+        await using var a = await TestServer.StartPrimaryAsync(change: WithSetting("max_size", "16MB"));
+        await using var b = await a.StartReplicaAsync("b");
+        var lost = await DivergeAsync(a, b, segments: 3);
+        await a.StopAsync(StopMode.Immediate);
+        var identifier = Assert.IsType<DataDirectory.Initialized>(a.Server.Latest.Directory).SystemIdentifier;
+
+        await RewindAsync(a, b, RewindOutcome.NotStarted);
+        foreach (var reason in new[] { DiscardReason.RewindFailed, DiscardReason.DivergedTimelines })
+        {
+            var removal = await CreateJobSteps(a).DiscardAsync(new(reason, b.Upstream), identifier, TestServer.Cancellation);
+            Assert.IsType<JobResult.Failed>(removal);
+        }
+
+        Assert.Equal("the diverged WAL (48 MB) exceeds haagent.diverged_wal.max_size", a.Server.Latest.WalSaveObstacle);
+        if (allowsLoss)
+        {
+            a.Server.AllowWalLoss();
+        }
+        else
+        {
+            a.Server.Configure(a.Options with { DivergedWal = a.Options.DivergedWal with { MaxSize = 48 << 20 } }, []);
+        }
+
+        await RewindAsync(a, b, RewindOutcome.Done);
+        Assert.Equal(allowsLoss ? lost[..1] : lost, await ReadSavedCommitsAsync(a));
+        Assert.Null(a.Server.Latest.WalSaveObstacle);
     }
 
     [Fact]
