@@ -51,6 +51,31 @@ public sealed class BackupSchedule
         return due.FirstOrDefault();
     }
 
+    /// <summary>
+    /// Returns the backup after a gap in the WAL archive; null if no backups are scheduled, or this gap has had one.
+    /// </summary>
+    /// <param name="missingFile">The first file of the gap, which identifies it.</param>
+    /// <remarks>A full backup would count toward the retention, so that older ones would expire earlier.</remarks>
+    public static ClusterOperation? FindDueAfterGap(
+        ClusterState cluster,
+        JsonObject dynamicConfig,
+        string missingFile,
+        DateTimeOffset now
+    )
+    {
+        var run = new ScheduledRun(ScheduledRun.GapEntry, missingFile, now);
+        var hasSchedule = Entries.Any(entry =>
+            entry.Request.Kind == OperationKind.Backup && entry.Setting.ReadOrDefault(dynamicConfig) is not null
+        );
+        if (!hasSchedule || cluster.Operations.Backups.Scheduled.Any(other => other with { At = now } == run))
+        {
+            return null;
+        }
+
+        var request = new OperationRequest(OperationKind.Backup, Type: BackupType.Incr);
+        return OperationTransitions.Start(cluster, request, now) with { Schedule = run };
+    }
+
     /// <summary>Remembers a run that this agent has started.</summary>
     public void RecordStart(ScheduledRun run) => _seen.Add(run);
 }

@@ -102,6 +102,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IConfigValidator, IRe
         );
         _backlog = new ArchiveBacklog(context);
         _archiver = new BacklogArchiver(context, _backlog, new(context, _backlog, FindArchiveReadCommand));
+        InheritedSegments = new InheritedSegments(context, _backlog, _archiver);
         _archiveBypass = new ArchiveBypass(context);
         _replaced = new ReplacedData(context);
         _replicaCreator = new ReplicaCreator(context, _directoryManager, _backlog, _replaced);
@@ -151,6 +152,8 @@ public sealed class LocalPostgresServer : IPostgresServer, IConfigValidator, IRe
 
     /// <summary>The access of the optional features to the server.</summary>
     internal ServerStorage Storage => _context;
+
+    internal InheritedSegments InheritedSegments { get; }
 
     /// <summary>The current result of merging the local and the dynamic configuration.</summary>
     public PostgresEffectiveConfiguration Configuration => _context.Configuration;
@@ -330,12 +333,11 @@ public sealed class LocalPostgresServer : IPostgresServer, IConfigValidator, IRe
 
     public Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken) =>
         RunJobAsync(() =>
-            new ServerPromoter(_context, _waker, _replayConflicts, _archiveBypass).PromoteAsync(
-                next,
-                deadline,
-                cancellationToken
-            )
-        );
+        {
+            InheritedSegments.Hold();
+            var promoter = new ServerPromoter(_context, _waker, _replayConflicts, _archiveBypass);
+            return promoter.PromoteAsync(next, deadline, cancellationToken);
+        });
 
     public Task<long> SampleRecoveryActivityAsync() =>
         Task.Run(() => ServerActivity.SampleRecovery(_context.Postmaster, _context.Options.Scope));
@@ -393,8 +395,15 @@ public sealed class LocalPostgresServer : IPostgresServer, IConfigValidator, IRe
         );
     }
 
-    public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, bool leaderHasAllCommits, CancellationToken cancellationToken) =>
-        Task.Run(() => _divergedWalSaver.SaveAsync(facts, leaderHasAllCommits, cancellationToken), CancellationToken.None);
+    public Task<StepResult> SaveDivergedWalAsync(
+        DivergenceFacts facts,
+        bool leaderHasAllCommits,
+        CancellationToken cancellationToken
+    ) =>
+        Task.Run(
+            () => _divergedWalSaver.SaveAsync(facts, leaderHasAllCommits, cancellationToken),
+            CancellationToken.None
+        );
 
     /// <summary>For ten minutes, lets a rewind or a removal of the data discard WAL that cannot be saved.</summary>
     public void AllowWalLoss() => _context.WalSave.Waive();
@@ -405,7 +414,11 @@ public sealed class LocalPostgresServer : IPostgresServer, IConfigValidator, IRe
     public Task<RewindResult?> PrepareRewindAsync(CancellationToken cancellationToken) =>
         RunJobAndPollAsync(() => _rewind.PrepareAsync(cancellationToken));
 
-    public Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken, bool leaderHasAllCommits = false) =>
+    public Task<RewindResult> RewindAsync(
+        Upstream leader,
+        CancellationToken cancellationToken,
+        bool leaderHasAllCommits = false
+    ) =>
         RunJobAndPollAsync(async () =>
         {
             var resolved = await _remotePrimaryLocator.FindAsync(leader, cancellationToken);
@@ -520,6 +533,7 @@ public sealed class LocalPostgresServer : IPostgresServer, IConfigValidator, IRe
     public async ValueTask DisposeAsync()
     {
         await _archiver.DisposeAsync().ConfigureAwait(false);
+        InheritedSegments.Dispose();
         _archiveBypass.Dispose();
         _replaced.Dispose();
         _divergedWalSaver.Dispose();

@@ -53,12 +53,24 @@ public class BackupScheduleTests
     }
 
     [Fact]
+    public void BacksUpOnceForEachGap_IfBackupsAreScheduled()
+    {
+        var config = Configure("0 2 * * *");
+        var run = BackupSchedule.FindDueAfterGap(ClusterState.Empty, config, "first", Noon)!.Schedule!;
+        var cluster = new ClusterState { Operations = OperationRecords.None with { Backups = new([run]) } };
+
+        Assert.Null(BackupSchedule.FindDueAfterGap(cluster, config, "first", Noon.AddHours(1)));
+        Assert.NotNull(BackupSchedule.FindDueAfterGap(cluster, config, "second", Noon.AddHours(1)));
+        Assert.Null(BackupSchedule.FindDueAfterGap(cluster, Configure("0 2 * * *", "verify"), "second", Noon));
+    }
+
+    [Fact]
     public void IsACommandSetting() =>
         Assert.Equal(
             "haagent.backup_schedule",
             CommandSetting.FormatPaths(CommandSettings.FindChanged([], Configure("* * * * *")))
         );
 
-    private static JsonObject Configure(string expression) =>
-        new() { ["haagent"] = new JsonObject { ["backup_schedule"] = new JsonObject { ["full"] = expression } } };
+    private static JsonObject Configure(string expression, string entry = "full") =>
+        new() { ["haagent"] = new JsonObject { ["backup_schedule"] = new JsonObject { [entry] = expression } } };
 }

@@ -22,6 +22,7 @@ internal sealed class OperationFeature : IAgentFeature
     {
         services.AddSingleton<LocalMember>().AddSingleton<OperationReporter>().AddSingleton<OperationService>();
         services.AddHostedService(provider => provider.GetRequiredService<OperationService>());
+        services.AddHostedService<ArchiveGapRepair>();
         services.AddSingleton<IRestEndpoints, OperationEndpoints>();
         services.AddSingleton<RestartObstacle>(OperationRunner.FindRestartObstacle);
         services.AddSingleton<BackupCheck>();

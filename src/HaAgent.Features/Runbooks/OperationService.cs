@@ -113,6 +113,19 @@ internal sealed class OperationService : BackgroundService, IOperationHost
 
     public void RevokeApproval(OperationSlot slot) => Local.RevokeApproval(slot);
 
+    /// <summary>Starts the backup of <see cref="BackupSchedule.FindDueAfterGap"/>, if one is due.</summary>
+    /// <returns>False if the backup cannot start yet.</returns>
+    public async Task<bool> BackUpAfterGapAsync(string missingFile, CancellationToken cancellationToken)
+    {
+        if (_member.Statuses.Latest?.Cluster is not { } cluster)
+        {
+            return false;
+        }
+
+        var due = BackupSchedule.FindDueAfterGap(cluster, _settings.Dynamic, missingFile, _member.Clock.GetUtcNow());
+        return due is null || await TryStartAsync(cluster, due, cancellationToken);
+    }
+
     /// <summary>Executes a check for a dry run.</summary>
     public async Task<StepOutcome?> CheckAsync(
         ClusterState cluster,
@@ -251,30 +264,39 @@ internal sealed class OperationService : BackgroundService, IOperationHost
 
     private async Task StartScheduledAsync(ClusterState cluster, CancellationToken cancellationToken)
     {
+        // Every member follows the schedule, so that a new leader knows which runs it has to make up.
+        var due = _schedule.FindDue(cluster, _settings.Dynamic, _member.Clock.GetUtcNow());
+        if (due?.Schedule is { } run && await TryStartAsync(cluster, due, cancellationToken))
+        {
+            _schedule.RecordStart(run);
+        }
+    }
+
+    /// <summary>Starts an operation that no operator has requested, if this member leads and nothing objects.</summary>
+    private async Task<bool> TryStartAsync(
+        ClusterState cluster,
+        ClusterOperation due,
+        CancellationToken cancellationToken
+    )
+    {
         var settings = _settings.Current;
         var mayStart =
             !settings.IsArchivingSuspended
             && _member.IsLeader
             && _member.Status is { IsPaused: false, IsDcsRolledBack: false };
-
-        // Every member follows the schedule, so that a new leader knows which runs it has to make up.
-        var due = _schedule.FindDue(cluster, _settings.Dynamic, _member.Clock.GetUtcNow());
-        if (
-            due?.Schedule is not { } run
-            || !mayStart
-            || OperationPlan.For(cluster, due).FindRefusal(settings) is not null
-        )
+        if (!mayStart || OperationPlan.For(cluster, due).FindRefusal(settings) is not null)
         {
-            return;
+            return false;
         }
 
-        if (await Runners[due.Slot].WriteAsync(cluster, due, cancellationToken) == WriteOutcome.Written)
+        if (await Runners[due.Slot].WriteAsync(cluster, due, cancellationToken) != WriteOutcome.Written)
         {
-            _schedule.RecordStart(run);
-
-            // No client approves a scheduled run, so the member that has started it does.
-            Approve(due);
+            return false;
         }
+
+        // No client approves a scheduled run, so the member that has started it does.
+        Approve(due);
+        return true;
     }
 
     private static bool PreventsStart(Finding finding) =>

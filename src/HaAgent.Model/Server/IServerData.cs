@@ -36,7 +36,11 @@ public interface IServerData : IServerProbe
     /// Whether the leader is known to have every acknowledged commit. By default, a repair then does not need the save.
     /// </param>
     /// <returns>Failure only if the save is incomplete, and a repair must wait for it.</returns>
-    Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, bool leaderHasAllCommits, CancellationToken cancellationToken);
+    Task<StepResult> SaveDivergedWalAsync(
+        DivergenceFacts facts,
+        bool leaderHasAllCommits,
+        CancellationToken cancellationToken
+    );
 
     /// <summary>
     /// Prepares a stopped server for pg_rewind without contacting the leader. A crashed server first runs crash
@@ -50,7 +54,11 @@ public interface IServerData : IServerProbe
     /// still needed.
     /// </summary>
     /// <param name="leaderHasAllCommits">See <see cref="SaveDivergedWalAsync"/>.</param>
-    Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken, bool leaderHasAllCommits = false);
+    Task<RewindResult> RewindAsync(
+        Upstream leader,
+        CancellationToken cancellationToken,
+        bool leaderHasAllCommits = false
+    );
 
     /// <summary>Selects the programs of the server's major version for a copy of it.</summary>
     /// <returns>Why this member has no such programs; null if it has, or if the version is unknown.</returns>

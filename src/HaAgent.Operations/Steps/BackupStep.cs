@@ -21,6 +21,11 @@ internal sealed class BackupStep : StepType
         );
         return await step.RunAsPrimaryAsync(async () =>
         {
+            if (step.Operation.Schedule is { Entry: ScheduledRun.GapEntry } gap)
+            {
+                return await BackUpAfterGapAsync(step, type, gap.Expression);
+            }
+
             // Measuring the repository lists its archive, and the result can only end a hold.
             var now = step.Member.Clock.GetUtcNow();
             var mayHold = ExpiryHold.Find(step.Cluster.Operations, hasRoom: true, now) is not null;
@@ -49,4 +54,16 @@ internal sealed class BackupStep : StepType
 
     internal override Task<StepOutcome?> ExecuteAsync(StepContext step) =>
         BackUpAsync(step, step.Operation.Request.Type);
+
+    /// <summary>Expires nothing, because repeated failovers could otherwise replace all scheduled backups.</summary>
+    private static async Task<StepOutcome> BackUpAfterGapAsync(StepContext step, BackupType type, string missingFile)
+    {
+        StepFailedException.Require(
+            await step.Tools.Backups.HasRoomForHoldAsync(step.Cancellation) != false,
+            "the WAL archive has a gap, and the repository is too full for a backup that expires nothing"
+        );
+        var outcome = await step.Tools.Backups.CreateAsync(type, mayExpire: false, step.Cancellation);
+        step.Host.RevokeApproval(OperationSlot.Backup);
+        return outcome with { Note = $"the WAL archive lacks {missingFile}; no backup was expired" };
+    }
 }

@@ -96,7 +96,10 @@ internal sealed class DataDirectorySteps(
     /// Compares the local timeline with the leader's. If the local WAL has diverged, saves that WAL before a
     /// restartpoint or a shutdown recycles it.
     /// </summary>
-    public async Task<JobResult> CheckDivergenceAsync(JobSpec.CheckDivergence check, CancellationToken cancellationToken)
+    public async Task<JobResult> CheckDivergenceAsync(
+        JobSpec.CheckDivergence check,
+        CancellationToken cancellationToken
+    )
     {
         var facts = await data.CollectDivergenceFactsAsync(check.Leader, cancellationToken);
         var isKnownToDiffer = DivergenceDetector.HasDiverged(facts) == true || facts.IsSameTimeline == false;

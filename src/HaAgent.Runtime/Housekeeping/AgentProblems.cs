@@ -122,7 +122,7 @@ internal static class AgentProblems
         if (count > 0 && !awaitsPrimary)
         {
             yield return ArchiveIncomplete.Critical(
-                $"{count} WAL file(s) from its time as primary are not archived yet",
+                $"{count} WAL file(s) from before the last change of the primary are not archived yet",
                 "Fix archive_command or its destination. The agent keeps trying.",
                 AdviceCommands.ShowAgentLog()
             );

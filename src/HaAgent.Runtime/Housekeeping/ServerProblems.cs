@@ -99,7 +99,13 @@ internal static class ServerProblems
 
         if (view.Postgres.WalSaveObstacle is { } obstacle && !view.IsRunning())
         {
-            return AskOperator(view, RepairFailing, $"the repair waits, because {obstacle}", Waits.UnsavedWal, view.Self);
+            return AskOperator(
+                view,
+                RepairFailing,
+                $"the repair waits, because {obstacle}",
+                Waits.UnsavedWal,
+                view.Self
+            );
         }
 
         return DescribeFailingRepair(view) is { } cause

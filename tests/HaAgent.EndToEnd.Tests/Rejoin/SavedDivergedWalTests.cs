@@ -1,4 +1,5 @@
 using HaAgent.EndToEnd.Tests.Doctor;
+using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
@@ -136,11 +137,15 @@ public class SavedDivergedWalTests : DoctorTestBase
         await oldPrimary.QueryAsync("CREATE TABLE t (n int)");
         await TestCluster.WaitUntilCaughtUpAsync(oldPrimary, [replica], LongTimeout);
         await Cluster.WaitForCyclesAsync(2, LongTimeout);
-        var sender = oldPrimary.GetPostgresProcesses().Single(p => p.Title.Contains("walsender", StringComparison.Ordinal));
+        var sender = oldPrimary
+            .GetPostgresProcesses()
+            .Single(p => p.Title.Contains("walsender", StringComparison.Ordinal));
         LinuxProcesses.Suspend(sender.Pid);
         for (var i = 1; i < DivergedSegments; i++)
         {
-            await oldPrimary.QueryAsync("SET synchronous_commit = local; INSERT INTO t VALUES (1); SELECT pg_switch_wal()::text");
+            await oldPrimary.QueryAsync(
+                "SET synchronous_commit = local; INSERT INTO t VALUES (1); SELECT pg_switch_wal()::text"
+            );
         }
 
         await oldPrimary.QueryAsync("SET synchronous_commit = local; INSERT INTO t VALUES (1)");

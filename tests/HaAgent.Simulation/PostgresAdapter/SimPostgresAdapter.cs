@@ -200,8 +200,11 @@ internal sealed class SimPostgresAdapter : IPostgresServer
     }
 
     /// <remarks>Simulated nodes behave as with <c>haagent.diverged_wal.max_size: 0</c>.</remarks>
-    public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, bool leaderHasAllCommits, CancellationToken cancellationToken) =>
-        Task.FromResult(StepResult.Ok(TimeSpan.Zero));
+    public Task<StepResult> SaveDivergedWalAsync(
+        DivergenceFacts facts,
+        bool leaderHasAllCommits,
+        CancellationToken cancellationToken
+    ) => Task.FromResult(StepResult.Ok(TimeSpan.Zero));
 
     public Task<RewindResult?> PrepareRewindAsync(CancellationToken cancellationToken) =>
         AwaitThenPollAsync(_rewindJobs.PrepareRewindAsync(cancellationToken));
@@ -210,7 +213,11 @@ internal sealed class SimPostgresAdapter : IPostgresServer
     /// As in the real adapter, the directory is polled before the job completes. Otherwise the latest reading could
     /// still show the directory as partially rewound.
     /// </remarks>
-    public async Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken, bool leaderHasAllCommits = false)
+    public async Task<RewindResult> RewindAsync(
+        Upstream leader,
+        CancellationToken cancellationToken,
+        bool leaderHasAllCommits = false
+    )
     {
         var result = await AwaitThenPollAsync(_rewindJobs.RewindAsync(leader, cancellationToken)).ConfigureAwait(false);
         await _monitor.PollDirectoryAsync().ConfigureAwait(false);

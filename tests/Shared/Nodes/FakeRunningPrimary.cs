@@ -109,12 +109,19 @@ internal sealed class FakeRunningPrimary(TimeProvider clock) : IPostgresServer
     public Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken cancellationToken) =>
         Task.FromResult(Survey?.Invoke() ?? throw Unexpected());
 
-    public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, bool leaderHasAllCommits, CancellationToken cancellationToken) =>
-        throw Unexpected();
+    public Task<StepResult> SaveDivergedWalAsync(
+        DivergenceFacts facts,
+        bool leaderHasAllCommits,
+        CancellationToken cancellationToken
+    ) => throw Unexpected();
 
     public Task<RewindResult?> PrepareRewindAsync(CancellationToken cancellationToken) => throw Unexpected();
 
-    public Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken, bool leaderHasAllCommits = false) => throw Unexpected();
+    public Task<RewindResult> RewindAsync(
+        Upstream leader,
+        CancellationToken cancellationToken,
+        bool leaderHasAllCommits = false
+    ) => throw Unexpected();
 
     public Task<StepResult> DiscardDataDirectoryAsync(
         DiscardReason reason,

@@ -180,7 +180,10 @@ internal static class RepairRules
 
         Decision? Remove(DiscardReason cause, ReasonId reason)
         {
-            var job = new JobSpec.Discard(cause, leader) { LeaderHasAllCommits = RepairPolicy.WasLeaderElectedFromSyncKey(view) };
+            var job = new JobSpec.Discard(cause, leader)
+            {
+                LeaderHasAllCommits = RepairPolicy.WasLeaderElectedFromSyncKey(view),
+            };
             return JobDecisions.StartRepair(view, job, reason);
         }
     }
@@ -277,7 +280,11 @@ internal static class RepairRules
     internal static Decision? StartComparison(NodeView view, Upstream leader, bool isForIncompleteRecord = false)
     {
         var reason = new Reason(ReasonId.CheckingDivergence, new Facts { Node = leader.Name });
-        var job = new JobSpec.CheckDivergence(leader) { IsForIncompleteRecord = isForIncompleteRecord, LeaderHasAllCommits = RepairPolicy.WasLeaderElectedFromSyncKey(view) };
+        var job = new JobSpec.CheckDivergence(leader)
+        {
+            IsForIncompleteRecord = isForIncompleteRecord,
+            LeaderHasAllCommits = RepairPolicy.WasLeaderElectedFromSyncKey(view),
+        };
         return JobDecisions.StartRepair(view, job, reason);
     }
 

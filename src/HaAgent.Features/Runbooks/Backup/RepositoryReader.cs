@@ -77,6 +77,34 @@ internal sealed partial class RepositoryReader(
         }
     }
 
+    /// <summary>Returns the segments for which no repository has a file, not even a damaged one.</summary>
+    /// <exception cref="StepFailedException">A repository cannot be listed.</exception>
+    public async Task<List<string>> FindMissingAsync(
+        RepositoryPath[] archives,
+        List<string> segments,
+        CancellationToken cancellationToken
+    )
+    {
+        var archived = new HashSet<string>();
+        foreach (var directory in segments.Select(name => name[..WalDirectoryNameLength]).Distinct())
+        {
+            foreach (var archive in archives)
+            {
+                if ((await ListAsync(archive, [], cancellationToken)).Exists(entry => entry.Name == directory))
+                {
+                    var files = await ListAsync(archive.Join(directory), [], cancellationToken);
+                    archived.UnionWith(
+                        from file in files
+                        where ArchivedFile().IsMatch(file.Name)
+                        select file.Name.Split('-')[0]
+                    );
+                }
+            }
+        }
+
+        return segments.FindAll(name => !archived.Contains(name));
+    }
+
     /// <summary>Does not use <c>pg_stat_archiver</c>, which a crash resets, and which names only one file.</summary>
     private static async Task<ExpectedWal?> AskPrimaryAsync(ServerClient context, CancellationToken cancellationToken)
     {

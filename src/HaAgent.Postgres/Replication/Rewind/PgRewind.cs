@@ -40,10 +40,16 @@ internal sealed class PgRewind(
         await CatchIoErrorsAsync(() => PrepareDataDirectoryAsync(cancellationToken));
 
     /// <inheritdoc cref="IServerData.RewindAsync"/>
-    public async Task<RewindResult> RunAsync(Upstream leader, bool leaderHasAllCommits, CancellationToken cancellationToken)
+    public async Task<RewindResult> RunAsync(
+        Upstream leader,
+        bool leaderHasAllCommits,
+        CancellationToken cancellationToken
+    )
     {
         var startedAt = context.Now;
-        var result = (await CatchIoErrorsAsync(async () => await RewindAsync(leader, leaderHasAllCommits, cancellationToken)))!;
+        var result = (
+            await CatchIoErrorsAsync(async () => await RewindAsync(leader, leaderHasAllCommits, cancellationToken))
+        )!;
         if (result.Outcome == RewindOutcome.Done)
         {
             PgLog.StepDone(context.Log, "rewind", (context.Now - startedAt).TotalSeconds);
@@ -124,7 +130,11 @@ internal sealed class PgRewind(
         return Report(RewindOutcome.NotStarted, detail);
     }
 
-    private async Task<RewindResult> RewindAsync(Upstream leader, bool leaderHasAllCommits, CancellationToken cancellationToken)
+    private async Task<RewindResult> RewindAsync(
+        Upstream leader,
+        bool leaderHasAllCommits,
+        CancellationToken cancellationToken
+    )
     {
         if (!UpstreamAddress.TryParse(leader.ConnUrl, out var address))
         {
@@ -154,7 +164,10 @@ internal sealed class PgRewind(
             // Save the diverged WAL before pg_rewind discards it. That WAL is still complete, because any crash
             // recovery above was run without recycling segments.
             var facts = await new DivergenceInspector(context).CollectFactsAsync(leader, cancellationToken);
-            if (await divergedWal.SaveAsync(facts, leaderHasAllCommits, cancellationToken) is { Succeeded: false } saveResult)
+            if (
+                await divergedWal.SaveAsync(facts, leaderHasAllCommits, cancellationToken) is
+                { Succeeded: false } saveResult
+            )
             {
                 return Report(RewindOutcome.NotStarted, saveResult.Detail);
             }

@@ -8,7 +8,10 @@ using HaAgent.Postgres.Wal.Files;
 
 namespace HaAgent.Postgres.Wal.Archiving;
 
-/// <summary>The files that the server had not archived when it stopped being the primary.</summary>
+/// <summary>
+/// The files that the server had not archived when it stopped being the primary, and those that a new primary archives
+/// for its predecessors.
+/// </summary>
 /// <remarks>
 /// They are kept inside <c>pg_wal</c>, and are saved outside the data directory before that is overwritten. Methods
 /// block on the disk, and throw <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/>. With
@@ -62,21 +65,42 @@ internal sealed class ArchiveBacklog(ServerContext context)
     }
 
     /// <summary>Adds a history file, unless the backlog or the server's archiver has one of that name.</summary>
-    public void Add(string name, string content)
+    public void Add(string name, string content) => Add(name, path =>
+        {
+            AtomicFile.WriteData(path, content, context.DataDirectory);
+            return true;
+        });
+
+    /// <summary>Adds a file, unless the backlog or the server's archiver has one of that name.</summary>
+    /// <param name="write">Writes and flushes the file at the given path, and returns whether it may be added.</param>
+    /// <returns>False if <paramref name="write"/> has rejected the file.</returns>
+    public bool Add(string name, Func<string, bool> write)
     {
         lock (_gate)
         {
             if (Kept.IsReady(name) || Refresh().Contains(name))
             {
-                return;
+                return true;
             }
 
             // The name of a temporary file must not begin with a timeline ID.
             var temporary = Kept.GetPath("added");
             Kept.Create();
-            AtomicFile.WriteData(temporary, content, context.DataDirectory);
-            File.Move(temporary, Kept.GetPath(name));
-            Kept.Approve(name);
+            try
+            {
+                if (!write(temporary))
+                {
+                    return false;
+                }
+
+                File.Move(temporary, Kept.GetPath(name));
+                Kept.Approve(name);
+                return true;
+            }
+            finally
+            {
+                File.Delete(temporary);
+            }
         }
     }
 

@@ -43,4 +43,11 @@ internal static partial class ArchivingLog
         Message = "A restore may not reach timeline {Timeline} unless it sets recovery_target_timeline: {Problem}. The archive will be checked again"
     )]
     public static partial void TimelineMayBeUnreachable(ILogger logger, Timeline timeline, string problem);
+
+    [LoggerMessage(
+        EventId = 4958,
+        Level = LogLevel.Warning,
+        Message = "The archive lacks {File}, and the local copy is recycled, incomplete or damaged"
+    )]
+    public static partial void NotIntact(ILogger logger, string file);
 }

@@ -37,9 +37,10 @@ internal sealed class KeptWalDirectory(string walDirectory)
 
     /// <summary>Returns the files that wait for the server's own archiver.</summary>
     public IEnumerable<string> ListReady() =>
-        ListWalFiles(Path.Combine(walDirectory, StatusDirectory), "*.ready")
-            .Select(marker => Path.GetFileNameWithoutExtension(marker))
-            .Where(name => UnixFileSystem.Exists(GetServerPath(name)));
+        ListMarked("ready").Where(name => UnixFileSystem.Exists(GetServerPath(name)));
+
+    /// <summary>Returns the names of the files that the server regards as archived, and may recycle.</summary>
+    public IEnumerable<string> ListDone() => ListMarked("done");
 
     public bool IsReady(string name) => File.Exists(GetMarker(walDirectory, name, "ready"));
 
@@ -161,6 +162,10 @@ internal sealed class KeptWalDirectory(string walDirectory)
 
     private static string GetMarker(string directory, string name, string status) =>
         Path.Combine(directory, StatusDirectory, $"{name}.{status}");
+
+    private IEnumerable<string> ListMarked(string status) =>
+        ListWalFiles(Path.Combine(walDirectory, StatusDirectory), "*." + status)
+            .Select(marker => Path.GetFileNameWithoutExtension(marker));
 
     private string GetServerPath(string name) => Path.Combine(walDirectory, name);
 }

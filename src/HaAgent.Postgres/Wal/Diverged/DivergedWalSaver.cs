@@ -41,7 +41,11 @@ internal sealed class DivergedWalSaver : IDisposable
     private string WalDirectory => Path.Combine(_context.DataDirectory, "pg_wal");
 
     /// <inheritdoc cref="IServerData.SaveDivergedWalAsync"/>
-    public async Task<StepResult> SaveAsync(DivergenceFacts facts, bool leaderHasAllCommits, CancellationToken cancellationToken)
+    public async Task<StepResult> SaveAsync(
+        DivergenceFacts facts,
+        bool leaderHasAllCommits,
+        CancellationToken cancellationToken
+    )
     {
         var startedAt = _context.Now;
         await _archiveLock.WaitAsync(cancellationToken);
@@ -125,7 +129,10 @@ internal sealed class DivergedWalSaver : IDisposable
         }
 
         return archive.IsInside(_context.DataDirectory, WalDirectory)
-            ? new(UnwritableDirectory, $"{archive.Root} is inside the data directory or its pg_wal. Change haagent.diverged_wal.dir")
+            ? new(
+                UnwritableDirectory,
+                $"{archive.Root} is inside the data directory or its pg_wal. Change haagent.diverged_wal.dir"
+            )
             : await SaveSegmentsAsync(archive, branch, segments, cancellationToken);
     }
 

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Numerics;
 using HaAgent.Model.Values;
+using Microsoft.Win32.SafeHandles;
 
 namespace HaAgent.Postgres.Wal.Files;
 
@@ -27,6 +28,9 @@ internal sealed record WalPageReader(
     private const uint MinSegmentBytes = 1 << 20;
     private const uint MinPageBytes = 1 << 10;
     private const uint MaxPageBytes = 1 << 16;
+
+    /// <summary>Replaces the files of the timeline in <see cref="ReadBytes"/>, whose arguments it takes.</summary>
+    public Func<ulong, int, byte[]?>? Source { get; init; }
 
     /// <summary>Returns a reader for the last used segment of the highest timeline, or null if there is none.</summary>
     public static WalPageReader? FindLast(string walDirectory, string? systemIdentifier) =>
@@ -79,7 +83,8 @@ internal sealed record WalPageReader(
     }
 
     /// <summary>Reads a range within one segment. Returns null if the segment is missing or too short.</summary>
-    public byte[]? ReadBytes(ulong lsn, int length) => Read(GetSegmentPath(lsn), (long)(lsn % Size), length);
+    public byte[]? ReadBytes(ulong lsn, int length) =>
+        Source is null ? Read(GetSegmentPath(lsn), (long)(lsn % Size), length) : Source(lsn, length);
 
     /// <summary>Returns the path of this timeline's segment that contains the LSN.</summary>
     public string GetSegmentPath(ulong lsn) => Path.Combine(WalDirectory, WalSegment.GetName(Timeline, lsn, Size));
@@ -117,17 +122,23 @@ internal sealed record WalPageReader(
     }
 
     /// <summary>Reads a byte range. Returns null if the file is missing or too short.</summary>
-    private static byte[]? Read(string path, long offset, int length)
+    public static byte[]? Read(string path, long offset, int length)
     {
         try
         {
             using var file = File.OpenHandle(path, share: FileShare.ReadWrite | FileShare.Delete);
-            var bytes = new byte[length];
-            return RandomAccess.Read(file, bytes, offset) == length ? bytes : null;
+            return Read(file, offset, length);
         }
         catch (FileNotFoundException)
         {
             return null;
         }
+    }
+
+    /// <summary>Reads a byte range. Returns null if the file is too short.</summary>
+    public static byte[]? Read(SafeFileHandle file, long offset, int length)
+    {
+        var bytes = new byte[length];
+        return RandomAccess.Read(file, bytes, offset) == length ? bytes : null;
     }
 }

@@ -27,16 +27,35 @@ public class DivergedWalRequirementTests
             .Stopped()
             .WithLeader("a")
             .WithState(state => state.With(new() { Rewind = RewindState.Needed }))
-            .WithState(state => state with { Data = state.Data.WithRecord(state.Data.Record with { Acknowledged = acknowledged }) })
-            .WithCluster(cluster => cluster with { Timelines = cluster.Timelines with { LeftByForce = wasForced ? [timeline] : [] } });
+            .WithState(state =>
+                state with
+                {
+                    Data = state.Data.WithRecord(state.Data.Record with { Acknowledged = acknowledged }),
+                }
+            )
+            .WithCluster(cluster =>
+                cluster with
+                {
+                    Timelines = cluster.Timelines with { LeftByForce = wasForced ? [timeline] : [] },
+                }
+            );
         given = isSynchronous ? given.WithSyncStandbys(0, "c") : given;
 
         var rewind = DecideJob(given.Copy().WithSettings(settings => settings with { UsePgRewind = true }));
-        var removal = DecideJob(given.WithSettings(settings => settings with { UsePgRewind = false, RemoveDataDirectoryOnDivergedTimelines = true }));
+        var removal = DecideJob(
+            given.WithSettings(settings =>
+                settings with
+                {
+                    UsePgRewind = false,
+                    RemoveDataDirectoryOnDivergedTimelines = true,
+                }
+            )
+        );
 
         Assert.Equal(expected, Assert.IsType<JobSpec.Rewind>(rewind).LeaderHasAllCommits);
         Assert.Equal(expected, Assert.IsType<JobSpec.Discard>(removal).LeaderHasAllCommits);
     }
 
-    private static JobSpec DecideJob(Given given) => Assert.IsType<Decision.StartJob>(Decider.Decide(given).Decision).Job;
+    private static JobSpec DecideJob(Given given) =>
+        Assert.IsType<Decision.StartJob>(Decider.Decide(given).Decision).Job;
 }

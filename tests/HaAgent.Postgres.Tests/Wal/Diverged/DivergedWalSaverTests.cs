@@ -117,7 +117,9 @@ public partial class DivergedWalSaverTests
         RewindOutcome expected
     )
     {
-        await using var a = await TestServer.StartPrimaryAsync(change: setting is null ? null : WithSetting(setting, value!));
+        await using var a = await TestServer.StartPrimaryAsync(
+            change: setting is null ? null : WithSetting(setting, value!)
+        );
         await using var b = await a.StartReplicaAsync("b");
         var lost = await DivergeAsync(a, b, segments: 1);
         await a.StopAsync();
@@ -150,7 +152,8 @@ public partial class DivergedWalSaverTests
         await RewindAsync(a, b, RewindOutcome.NotStarted);
         foreach (var reason in new[] { DiscardReason.RewindFailed, DiscardReason.DivergedTimelines })
         {
-            var removal = await CreateJobSteps(a).DiscardAsync(new(reason, b.Upstream), identifier, TestServer.Cancellation);
+            var removal = await CreateJobSteps(a)
+                .DiscardAsync(new(reason, b.Upstream), identifier, TestServer.Cancellation);
             Assert.IsType<JobResult.Failed>(removal);
         }
 
