@@ -20,7 +20,7 @@ internal sealed class AllowWalLossCommand : CtlCommand
             Details =
             [
                 "For ten minutes, the member does not wait for unarchived or diverged WAL that it cannot save. "
-                    + "The archive may then have a gap, so take a new base backup.",
+                    + "Commits that the leader lacks are then gone. The archive may have a gap, so take a new base backup.",
             ],
             Examples = [new CommandExample("allow-wal-loss batman n1", "Let n1 rejoin without saving its WAL.")],
         };
@@ -31,7 +31,7 @@ internal sealed class AllowWalLossCommand : CtlCommand
         var member = MemberSelection.FindMatching(await context.Dcs.ReadAsync(), role: null, name).FirstOrDefault()
             ?? throw new CtlException($"{name} is not a member of cluster {context.ClusterName}");
         await context.ConfirmAsync(
-            $"Point-in-time recovery cannot pass lost WAL. Let {name} discard the WAL that it cannot save?",
+            $"Lost WAL can mean lost commits, or a gap in the archive. Let {name} discard the WAL that it cannot save?",
             "Aborted allow-wal-loss"
         );
         var report = new ActionReport(context);

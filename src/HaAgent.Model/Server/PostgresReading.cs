@@ -42,7 +42,7 @@ public sealed record PostgresReading(DataDirectory Directory, ServerProcess Proc
     /// </summary>
     public bool IsKilled { get; init; }
 
-    /// <summary>The number of WAL files from before the last change of the primary that the agent has yet to archive.</summary>
+    /// <summary>The number of WAL files of earlier primaries that the agent has yet to archive.</summary>
     public int UnarchivedWalFiles { get; init; }
 
     /// <summary>

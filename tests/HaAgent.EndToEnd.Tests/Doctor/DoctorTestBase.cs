@@ -15,7 +15,7 @@ public abstract class DoctorTestBase : ClusterTestBase
     /// <summary>Matches the commands that change something. A test runs those when it wants their effect.</summary>
     /// <remarks>zkServer.sh is omitted too, because it must run on a host of ZooKeeper.</remarks>
     private const string Cure =
-        "^haagentctl (edit-config|reinit|restart|reload|rollout|resume|failover|forget|switchover|operation|backup (create|verify))|ALTER |pg_terminate|_resume|promote -D|^psql |socat |^systemctl ((re)?start|kill)|^(zkServer|kill|timedatectl)|pg_drop|VACUUM|disarm";
+        "^haagentctl (allow-wal-loss|edit-config|reinit|restart|reload|rollout|resume|failover|forget|switchover|operation|backup (create|verify))|ALTER |pg_terminate|_resume|promote -D|^psql |socat |^systemctl ((re)?start|kill)|^(zkServer|kill|timedatectl)|pg_drop|VACUUM|disarm";
 
     private readonly HashSet<string> _triedCommands = [];
 

@@ -8,7 +8,7 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Operations;
 
-/// <summary>Tests pgBackRest's repository after the loss of a primary that had not archived its last segments.</summary>
+/// <summary>Tests pgBackRest's repository after the loss of a primary with unarchived segments.</summary>
 public class ArchiveGapTests : DoctorTestBase
 {
     private const int UnarchivedSegments = 5;
@@ -126,8 +126,9 @@ public class ArchiveGapTests : DoctorTestBase
     {
         (await Repository.RunAsync(primary, "check")).EnsureSuccess(); // The check archives the current segment.
         var directory = Path.Join(primary.RootDirectory, "restored");
-        string[] paths = [$"--pg1-path={directory}", $"--spool-path={directory}.spool"];
-        (await Repository.RunAsync(primary, [.. paths, "--archive-mode=off", "restore"])).EnsureSuccess();
+        (
+            await Repository.RunAsync(primary, $"--pg1-path={directory}", "--archive-mode=off", "restore")
+        ).EnsureSuccess();
         var result = await CommandRunner.RunAsync(
             Path.Join(PostgresInstallation.BinDirectory, "postgres"),
             ["--single", "-D", directory, "-c", $"data_directory={directory}", "postgres"],

@@ -87,7 +87,7 @@ public class SavedDivergedWalTests : DoctorTestBase
 
         var report = await WaitForProblemsAsync("repair_failing .*exceeds half of the space");
         await Eventually.HoldsAsync("the save has been retried", LongTimeout, () =>
-            oldPrimary.ReadLog().Count(entry => entry.Is(LogId.DivergedWalNotSaved)) > 2
+            oldPrimary.ReadLog().Count(entry => entry.Is(LogId.DivergedWalFailed)) > 2
         );
         await FollowAdviceAsync(report, "repair_failing", "--force");
 
@@ -102,7 +102,7 @@ public class SavedDivergedWalTests : DoctorTestBase
 
         await Cluster.WaitUntilStreamingAsync(oldPrimary, LongTimeout);
 
-        oldPrimary.AssertLogged(LogId.DivergedWalNotSaved, "will discard");
+        oldPrimary.AssertLogged(LogId.DivergedWalFailed, "will discard");
     }
 
     private static int CountSavedSegments(string directory) =>

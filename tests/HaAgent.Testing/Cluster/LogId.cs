@@ -69,7 +69,7 @@ public enum LogId
     PostmasterOutputDiscarded = 4870,
     RecoveryPaused = 4891,
     DivergedWalSaved = 4940,
-    DivergedWalNotSaved = 4942,
+    DivergedWalFailed = 4942,
     CertificateLoaded = 5200,
     AgentStarting = 6001,
     ConfigurationNotice = 6003,

@@ -19,8 +19,9 @@ internal static class SegmentVerifier
             return false;
         }
 
-        var previous = record.Previous.Value;
-        if (wal.ReadPage(previous - (previous % wal.PageSize)) is not null && records.Read(record.Previous) is null)
+        var previousPage = record.Previous.Value - (record.Previous.Value % wal.PageSize);
+        var continuesRecord = wal.ReadPage(wal.Start) is { ContinuesRecord: true };
+        if (continuesRecord && wal.ReadPage(previousPage) is not null && records.Read(record.Previous) is null)
         {
             return false;
         }

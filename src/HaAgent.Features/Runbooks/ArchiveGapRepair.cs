@@ -1,3 +1,4 @@
+using HaAgent.Features.Runbooks.Backup;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
@@ -5,13 +6,13 @@ using HaAgent.Operations.Execution;
 using HaAgent.Postgres;
 using HaAgent.Postgres.Wal.Archiving;
 
-namespace HaAgent.Features.Runbooks.Backup;
+namespace HaAgent.Features.Runbooks;
 
 /// <summary>
 /// On a new primary, archives the segments of its predecessors that pgBackRest's repository lacks. If a gap remains,
 /// starts a backup.
 /// </summary>
-/// <remarks>It runs once for each timeline, and again after a restart of the agent. No promotion waits for it.</remarks>
+/// <remarks>It runs once for each timeline and process of the agent. No promotion waits for it.</remarks>
 internal sealed class ArchiveGapRepair(
     LocalMember member,
     LocalPostgresServer postgres,
