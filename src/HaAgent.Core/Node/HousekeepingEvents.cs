@@ -30,6 +30,13 @@ public sealed record StatusWriteAttempted(Instant At) : NodeEvent;
 /// <summary>An attempt to create, advance or drop replication slots has ended, successfully or not.</summary>
 public sealed record SlotChangeAttempted(Instant At) : NodeEvent;
 
+/// <summary>The agent has dropped slots that it managed, or leftover copies.</summary>
+public sealed record SlotsDropped(ImmutableArray<string> Names) : NodeEvent;
+
+/// <summary>The agent has dropped another program's slot, because the slot would have stopped the server.</summary>
+/// <param name="Cause">What the slot did, as a clause whose subject is "it".</param>
+public sealed record ForeignSlotDropped(string Name, string Cause, Instant At) : NodeEvent;
+
 /// <summary>The leader has recomputed which member slots it keeps even if their members are absent.</summary>
 /// <param name="Slots">For each slot name, when the slot's member was last seen.</param>
 public sealed record SlotsRetained(ImmutableSortedDictionary<string, Instant> Slots) : NodeEvent;

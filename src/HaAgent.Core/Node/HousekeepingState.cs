@@ -48,6 +48,9 @@ public sealed record HousekeepingState
     /// <summary>The name of a slot that retains more WAL than there is free disk space, or null.</summary>
     public string? OversizedSlot { get; internal init; }
 
+    /// <summary>The slots of other programs that this agent process has had to drop: the last drop of each.</summary>
+    public ImmutableList<ForeignSlotDropped> DroppedForeignSlots { get; private init; } = [];
+
     /// <summary>A warning that too few members can be synchronous standbys, or null.</summary>
     public string? StandbyShortfall { get; internal init; }
 
@@ -114,6 +117,10 @@ public sealed record HousekeepingState
             SlotCreationFailed failed => this with { FailedSlots = failed.Names },
             SlotCopiesVerified verified => this with { VerifiedSlots = verified },
             SlotsMeasured measured => this with { OversizedSlot = measured.OversizedSlot },
+            ForeignSlotDropped dropped => this with
+            {
+                DroppedForeignSlots = DroppedForeignSlots.RemoveAll(last => last.Name == dropped.Name).Add(dropped),
+            },
             SlotUseObserved use => this with { UnmanagedSlots = use.Slots },
             SlotsRetained retained => this with { RetainedSlots = retained.Slots },
             CheckpointStarted => WithCheckpoint(CheckpointState.Running),

@@ -211,6 +211,7 @@ public sealed partial record NodeState
                 AllowsTakeover = view.HasLeaderKey() && cluster.AllowsTakeover && Dcs.Rollback is null,
                 Upstream = GetLastUpstream(view, record),
                 KnownMembers = KnownMember.Update(record.KnownMembers, cluster),
+                OwnSlots = OwnSlots.Update(record.OwnSlots, view, cluster),
                 LastingState = record.LastingState.OrNewer(cluster.Operations.State),
                 Acknowledged = AcknowledgedWal.Update(record.Acknowledged, view, cluster),
             }

@@ -1,28 +1,40 @@
 using System.Collections.Immutable;
 using HaAgent.Model.Server;
+using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Core.Node;
 
 /// <summary>
-/// Tracks whether consumers use those slots of a standby that neither the agent nor PostgreSQL advances. An unused
-/// slot retains WAL here, and with <c>hot_standby_feedback</c> it also retains dead rows on the primary.
+/// Tracks whether consumers use those slots that neither the agent nor PostgreSQL advances. An unused slot retains WAL
+/// and dead rows. On a standby with <c>hot_standby_feedback</c>, it also retains dead rows on the primary.
 /// </summary>
 internal sealed class UnmanagedSlots
 {
-    public static readonly UnmanagedSlots None = new([]);
+    public static readonly UnmanagedSlots None = new([], inRecovery: false);
 
-    /// <summary>How long a consumer has to reconnect to a former primary. PostgreSQL 16 and later allow that.</summary>
+    /// <summary>The first version in which a consumer can use a logical slot of a standby.</summary>
+    private const int FirstVersionWithStandbyDecoding = 160000;
+
+    /// <summary>How long a consumer has to reconnect to a primary, or to a former one.</summary>
     private static readonly TimeSpan ReconnectTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>How long a slot that is not left over from a leader change may be unused without a report.</summary>
+    /// <summary>How long a standby's slot that is not left over may be unused without a report.</summary>
     private static readonly TimeSpan ReportDelay = TimeSpan.FromMinutes(10);
+
+    /// <summary>How long a slot counts as in use without its consumer, which may be restarting or polling.</summary>
+    private static readonly TimeSpan InUseDuration = TimeSpan.FromMinutes(10);
 
     private static readonly TimeSpan MaxIdleTime = TimeSpan.FromHours(1);
 
     private readonly ImmutableDictionary<string, Usage> _slots;
+    private readonly bool _inRecovery;
 
-    private UnmanagedSlots(ImmutableDictionary<string, Usage> slots) => _slots = slots;
+    private UnmanagedSlots(ImmutableDictionary<string, Usage> slots, bool inRecovery)
+    {
+        _slots = slots;
+        _inRecovery = inRecovery;
+    }
 
     /// <summary>Returns the state after the latest probe.</summary>
     public UnmanagedSlots Observe(NodeView view)
@@ -32,24 +44,60 @@ internal sealed class UnmanagedSlots
             return this;
         }
 
+        // A slot's use on the primary says nothing about its use on the standby that this server has become.
+        var previous = sql.InRecovery == _inRecovery ? this : new([], sql.InRecovery);
         var slots = sql.Slots.Where(slot => !cluster.GetMemberSlotNames().Contains(slot.Name) && !IsCopy(view, slot));
-        return sql.InRecovery
-            ? new(slots.ToImmutableDictionary(slot => slot.Name, slot => GetUsage(view, slot)))
-            : None;
+        return new(
+            slots.ToImmutableDictionary(slot => slot.Name, slot => previous.GetUsage(view, slot)),
+            sql.InRecovery
+        );
     }
 
     /// <summary>Returns whether the slot should be reported because it seems to have no consumer.</summary>
-    public bool IsUnused(NodeView view, SlotReading slot) =>
-        !slot.IsLost
-        && slot.Restart.IsKnown
-        && GetIdleTime(view, slot) > (IsLeftOver(view, slot) ? TimeSpan.Zero : ReportDelay);
+    public bool IsUnused(NodeView view, SlotReading slot)
+    {
+        if (slot.IsLost || !slot.Restart.IsKnown)
+        {
+            return false;
+        }
 
-    /// <summary>Returns whether the slot has been unused for so long that it should be dropped.</summary>
+        if (_inRecovery)
+        {
+            return GetIdleTime(view, slot) > (IsLeftOver(view, slot) ? TimeSpan.Zero : ReportDelay);
+        }
+
+        var isLeftToOperator = !view.Settings.UseSlots || view.Settings.IgnoredSlots.Any(slot.MatchesPattern);
+        return !isLeftToOperator && !slot.IsForTableCopy && GetIdleTime(view, slot) >= ReconnectTimeout;
+    }
+
+    /// <summary>Returns whether a standby's slot has been unused for so long that its consumer seems gone.</summary>
     public bool IsAbandoned(NodeView view, SlotReading slot)
     {
         var isUrgent = IsLeftOver(view, slot) || slot.Name == view.State.Housekeeping.OversizedSlot;
-        return GetIdleTime(view, slot) >= (isUrgent ? ReconnectTimeout : MaxIdleTime);
+        return _inRecovery && GetIdleTime(view, slot) >= (isUrgent ? ReconnectTimeout : MaxIdleTime);
     }
+
+    /// <summary>
+    /// Returns whether a standby's logical slot is abandoned, and comes from a primary. Any other one belongs to a
+    /// program that decodes on this standby.
+    /// </summary>
+    public bool IsAbandonedLeftover(NodeView view, SlotReading slot)
+    {
+        var canDecodeHere = view.Postgres.ServerVersion is 0 or >= FirstVersionWithStandbyDecoding;
+        var comesFromPrimary = IsLeftOver(view, slot) || slot.IsFailover || !canDecodeHere;
+        return !slot.IsPhysical && comesFromPrimary && IsAbandoned(view, slot);
+    }
+
+    /// <summary>Returns the primary's logical slots that have a consumer, or have recently had one.</summary>
+    public ImmutableArray<PermanentSlot> GetLogicalSlotsInUse(NodeView view) =>
+        [
+            .. _slots
+                .Values.Where(usage => !_inRecovery && usage.HadConsumer && view.At < usage.IdleSince + InUseDuration)
+                .Select(usage => usage.Slot)
+                .Where(slot => slot is { IsPhysical: false, IsLost: false, IsForTableCopy: false })
+                .Select(slot => new PermanentSlot(slot.Name, slot.Database, slot.Plugin))
+                .OrderBy(slot => slot.Name, StringComparer.Ordinal),
+        ];
 
     private static bool IsCopy(NodeView view, SlotReading slot) =>
         slot.IsFailover
@@ -58,14 +106,18 @@ internal sealed class UnmanagedSlots
 
     private Usage GetUsage(NodeView view, SlotReading slot)
     {
-        var last = _slots.GetValueOrDefault(slot.Name) ?? new(slot.Position, view.At, HadConsumer: false);
-        if (slot.Active || slot.Position != last.Position)
+        // A logical slot is active, and has no position, while it is being created. That is not a consumer.
+        var last = _slots.GetValueOrDefault(slot.Name) is { Slot.Position.IsKnown: true } known
+            ? known
+            : new(slot, view.At, HadConsumer: false);
+        if (slot.Position.IsKnown && (slot.Active || slot.Position != last.Slot.Position))
         {
-            return new(slot.Position, view.At, HadConsumer: true);
+            return new(slot, view.At, HadConsumer: true);
         }
 
         // Until another member leads, this server may become the primary again, and the consumer would return.
-        return view.HasOtherLeader() || view.IsStandbyLeader() ? last : last with { IdleSince = view.At };
+        var mayBecomePrimary = _inRecovery && !view.HasOtherLeader() && !view.IsStandbyLeader();
+        return new(slot, mayBecomePrimary ? view.At : last.IdleSince, last.HadConsumer);
     }
 
     /// <summary>
@@ -83,5 +135,5 @@ internal sealed class UnmanagedSlots
         && view.Cluster?.History is [.., var last]
         && slot.Position <= last.SwitchPoint;
 
-    private sealed record Usage(Lsn Position, Instant IdleSince, bool HadConsumer);
+    private sealed record Usage(SlotReading Slot, Instant IdleSince, bool HadConsumer);
 }

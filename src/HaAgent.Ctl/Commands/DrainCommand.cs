@@ -12,7 +12,7 @@ internal sealed class DrainCommand : CtlCommand
             "drain",
             "Take a member out of service for maintenance of its host.",
             [CommonOptions.OptionalCluster, CommonOptions.MemberName],
-            [OperationStarter.DrainTime, .. OperationStarter.Options]
+            [SwitchoverCommand.AllowSlotLoss, OperationStarter.DrainTime, .. OperationStarter.Options]
         )
         {
             Topic = CommandTopic.MemberManagement,
@@ -21,5 +21,12 @@ internal sealed class DrainCommand : CtlCommand
         };
 
     public override Task RunAsync(ParsedArguments args, CtlContext context) =>
-        OperationStarter.StartAsync(args, context, new(OperationKind.Drain, args.GetFirst(CommonOptions.MemberName)));
+        OperationStarter.StartAsync(
+            args,
+            context,
+            new(OperationKind.Drain, args.GetFirst(CommonOptions.MemberName))
+            {
+                AllowSlotLoss = args.Has(SwitchoverCommand.AllowSlotLoss),
+            }
+        );
 }

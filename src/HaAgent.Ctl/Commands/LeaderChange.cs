@@ -28,7 +28,7 @@ internal sealed class LeaderChange(CtlContext context, string action, ClusterSta
     /// <summary>The dynamic configuration when the command began.</summary>
     public ClusterConfig Config { get; } = ClusterConfig.From(cluster);
 
-    /// <summary>Whether the operator accepts a candidate that lacks copies of the permanent logical slots.</summary>
+    /// <summary>Whether the operator accepts a candidate that lacks copies of logical slots.</summary>
     public bool AllowSlotLoss { get; set; }
 
     /// <summary>Whether the operator accepts a candidate that has less WAL than another member.</summary>
@@ -106,6 +106,17 @@ internal sealed class LeaderChange(CtlContext context, string action, ClusterSta
             await context.SleepAsync(PollInterval);
             remaining -= PollInterval;
             Cluster = await context.Dcs.ReadAsync();
+        }
+    }
+
+    /// <summary>Verifies that no slot in use would be lost, unless <see cref="AllowSlotLoss"/> is set.</summary>
+    /// <param name="candidate">Null if the operator named no candidate.</param>
+    /// <exception cref="CtlException">Such a slot would be lost.</exception>
+    public void CheckSlotsInUse(string? candidate)
+    {
+        if (!AllowSlotLoss && SlotsInUse.FindRefusal(Cluster, GetSuccessors(candidate)) is { } refusal)
+        {
+            throw new CtlException(PrintableText.Escape($"switchover is not possible: {refusal}"));
         }
     }
 

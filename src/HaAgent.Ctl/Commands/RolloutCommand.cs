@@ -18,7 +18,7 @@ internal sealed class RolloutCommand : CtlCommand
             "rollout",
             "Apply pending restarts and minor upgrades, member by member.",
             [CommonOptions.OptionalCluster],
-            [KeepLeader, OperationStarter.DrainTime, .. OperationStarter.Options]
+            [KeepLeader, SwitchoverCommand.AllowSlotLoss, OperationStarter.DrainTime, .. OperationStarter.Options]
         )
         {
             Topic = CommandTopic.MemberManagement,
@@ -27,5 +27,12 @@ internal sealed class RolloutCommand : CtlCommand
         };
 
     public override Task RunAsync(ParsedArguments args, CtlContext context) =>
-        OperationStarter.StartAsync(args, context, new(OperationKind.Rollout, KeepLeader: args.Has(KeepLeader)));
+        OperationStarter.StartAsync(
+            args,
+            context,
+            new(OperationKind.Rollout, KeepLeader: args.Has(KeepLeader))
+            {
+                AllowSlotLoss = args.Has(SwitchoverCommand.AllowSlotLoss),
+            }
+        );
 }

@@ -27,10 +27,10 @@ internal sealed class SwitchoverCommand : CtlCommand
         "TIME"
     );
 
-    private static readonly OptionSpec AllowSlotLoss = new(
+    public static readonly OptionSpec AllowSlotLoss = new(
         ["--allow-slot-loss"],
         OptionKind.Flag,
-        "Accept a candidate without a usable copy of a permanent logical slot. Its consumer loses unread changes."
+        "Accept the loss of a logical slot that is permanent or in use. Its consumer loses unread changes."
     );
 
     public override CommandSpec Spec { get; } =
@@ -57,7 +57,7 @@ internal sealed class SwitchoverCommand : CtlCommand
             [
                 "The leader shuts down cleanly before the candidate is promoted, so no committed transaction is lost. "
                     + "The command prompts for the leader, the candidate and the time unless they are given as options.",
-                "A candidate that lacks a usable copy of a permanent logical slot is refused, even with --force.",
+                "A candidate without a usable copy of a logical slot that is permanent or in use is refused, even with --force.",
             ],
             Examples =
             [
@@ -107,10 +107,11 @@ internal sealed class SwitchoverCommand : CtlCommand
         change.AllowSlotLoss = args.Has(AllowSlotLoss);
         if (scheduledAt is null)
         {
-            // For a scheduled switchover, the leader checks the slots later.
+            // For a scheduled switchover, the leader checks the permanent slots later.
             await change.CheckSlotsAsync(candidate);
         }
 
+        change.CheckSlotsInUse(candidate);
         change.WarnOfSlotLoss(candidate);
         await change.ConfirmAsync(scheduledAt);
         await change.SubmitAsync(leader, candidate, scheduledAt);

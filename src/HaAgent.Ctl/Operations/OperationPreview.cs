@@ -64,7 +64,10 @@ internal sealed class OperationPreview(CtlContext context)
             operation = OperationTransitions.FinishStep(operation with { Current = step }, outcome);
         }
 
-        return operation;
+        // Only the checks show whether a rollout switches over.
+        return OperationPlan.For(cluster, operation).FindSlotLoss() is { } loss
+            ? throw Refuse(request, loss)
+            : operation;
     }
 
     /// <summary>Prints the warnings, the remaining steps, the interruptions and the point of no return.</summary>

@@ -20,7 +20,7 @@ internal sealed class ExplanationText(bool useColor)
             _report.AppendLine("Operation: ", operation);
         }
 
-        var others = explanation.Health.Problems.RemoveAll(problem => problem.Findings.Any(finding => finding.IsFault));
+        var others = explanation.Health.Problems.RemoveAll(problem => problem.Findings.Any(IsShownInFull));
         foreach (var problem in explanation.Health.Problems.Except(others))
         {
             _report.AppendProblem(problem with { Causes = [.. problem.Causes.Select(OmitWhy)] });
@@ -52,6 +52,10 @@ internal sealed class ExplanationText(bool useColor)
 
         return _report.ToString();
     }
+
+    /// <summary>A weakness of the setup is only named, unless it makes a command refuse.</summary>
+    private static bool IsShownInFull(Finding finding) =>
+        finding.IsFault || finding.Kind == FindingCatalog.SlotNotPermanent;
 
     /// <summary>The output of <c>why</c> would otherwise advise running <c>why</c>.</summary>
     private static Finding OmitWhy(Finding finding) =>

@@ -38,6 +38,7 @@ public static class ClusterFindings
             .. CheckLeader(survey),
             .. FailoverFindings.Find(survey, failover),
             .. EarlyTakeoverForecast.Find(survey),
+            .. SlotFindings.Find(survey),
             .. MaintenanceFindings.Find(survey),
         ];
         return findings

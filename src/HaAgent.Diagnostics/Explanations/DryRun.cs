@@ -135,7 +135,7 @@ public sealed class DryRun
 
     private DryRunResult Run(DryRunHandover.Observations? observations, UnloggedTables unlogged)
     {
-        var isAccepted = _admission.Run() && (!IsHandover || _handover.Run(observations));
+        var isAccepted = _admission.Run() && CheckSlotsInUse() && (!IsHandover || _handover.Run(observations));
         var successors = isAccepted && !_checks.HasFailed ? CheckElection() : [];
         if (successors.IsEmpty)
         {
@@ -172,6 +172,19 @@ public sealed class DryRun
             _checks.All,
             [.. DryRunSteps.List(_survey, _request is OperatorRequest.Switchover, names)]
         );
+    }
+
+    /// <summary>Repeats the check of <c>haagentctl switchover</c>, which the leader does not make.</summary>
+    private bool CheckSlotsInUse()
+    {
+        if (_request is not OperatorRequest.Switchover { AllowSlotLoss: false } switchover)
+        {
+            return true;
+        }
+
+        var candidates = Candidate.IsNone ? SlotFindings.GetCandidates(_survey.Cluster, switchover.Site) : [Candidate];
+        return SlotsInUse.FindRefusal(_survey.Cluster, candidates) is not { } refusal
+            || _checks.Fail($"It is refused, because {refusal}.");
     }
 
     /// <returns>A sentence to append to the summary, or an empty string.</returns>

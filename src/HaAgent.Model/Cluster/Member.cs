@@ -86,6 +86,12 @@ public sealed record Member
     public ImmutableArray<string> Slots { get; init; } = [];
 
     /// <summary>
+    /// The logical slots of a primary that have a consumer, and that the agents do not copy
+    /// (<c>haagent.slots_in_use</c>).
+    /// </summary>
+    public ImmutableArray<PermanentSlot> SlotsInUse { get; init; } = [];
+
+    /// <summary>
     /// The public key that protects WAL sent to or from the member (<c>haagent.wal_key</c>). Null for a Patroni member,
     /// which cannot receive WAL from another agent.
     /// </summary>

@@ -241,9 +241,22 @@ public static class FindingCatalog
     public static readonly FindingKind SlotNotReady = Add("slot_not_ready", Failover);
 
     /// <summary>
+    /// A logical slot is in use, and a candidate has no copy of it, so
+    /// <see href="docs/failures/replication-slots.md#slots-that-a-leader-change-loses">a switchover is refused</see>.
+    /// </summary>
+    public static readonly FindingKind SlotNotPermanent = Add("slot_not_permanent", Failover, Setup | Shared);
+
+    /// <summary>
     /// A permanent logical slot was lost in a leader change, so its consumer may have missed changes.
     /// </summary>
     public static readonly FindingKind SlotRecreated = Add("slot_recreated", Failover, Risk | InTable);
+
+    /// <summary>
+    /// In the last ten minutes, the agent has dropped
+    /// <see href="docs/failures/replication-slots.md#which-slots-the-agent-drops">another program's slot</see> to keep
+    /// PostgreSQL running.
+    /// </summary>
+    public static readonly FindingKind SlotDropped = Add("slot_dropped", Failover, Risk);
 
     // ## Messages in PostgreSQL's log
     // The agent reads PostgreSQL's log if it is in English and does not go only to `syslog`. A client can forge a

@@ -26,7 +26,7 @@ public sealed record OperationRequest(
     /// <summary>The major version to upgrade to.</summary>
     public int Version { get; init; }
 
-    /// <summary>Whether an upgrade may lose the logical slots that <c>pg_upgrade</c> cannot keep.</summary>
+    /// <summary>Whether the operation may lose logical slots, in <c>pg_upgrade</c> or in a switchover.</summary>
     public bool AllowSlotLoss { get; init; }
 
     public override string ToString() =>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
+using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Model.Server;
@@ -111,4 +112,9 @@ public sealed record NodeRecord
 
     /// <summary>The members that this node has seen. An absent one may be the primary under another DCS.</summary>
     public ImmutableList<KnownMember> KnownMembers { get; init; } = [];
+
+    /// <summary>
+    /// The slots that the agent manages: those of the members and of <c>slots</c>, and former ones that still exist.
+    /// </summary>
+    public ImmutableList<PermanentSlot> OwnSlots { get; init; } = [];
 }

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
+using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Model.Server;
@@ -62,6 +63,7 @@ public static class NodeRecordFormat
         }
 
         json["members"] = new JsonArray([.. record.KnownMembers.Select(FormatMember)]);
+        json["slots"] = SlotListFormat.Write(record.OwnSlots);
         return json.ToJsonString() + "\n";
     }
 
@@ -136,7 +138,14 @@ public static class NodeRecordFormat
             ),
             Upstream = root.TryGetProperty("upstream", out var upstream) ? ParseUpstream(upstream) : null,
             KnownMembers = [.. root.GetItems("members").Select(ParseMember)],
+            OwnSlots = [.. ParseOwnSlots(root)],
         };
+
+    /// <summary>A record of version 1.0 lists no slots, but its agent kept one for each member that it lists.</summary>
+    private static IEnumerable<PermanentSlot> ParseOwnSlots(JsonElement root) =>
+        root.HasField("slots")
+            ? SlotListFormat.Read(root.GetItems("slots"))
+            : root.GetItems("members").Select(member => new PermanentSlot(ParseMember(member).Name.ToSlotName()));
 
     private static DcsVoters? ParseVoters(JsonElement root) =>
         root.GetText("dcs_voters") is { } ids ? new(ids, root.GetProperty("dcs_term").GetInt64()) : null;

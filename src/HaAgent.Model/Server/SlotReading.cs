@@ -43,6 +43,9 @@ public sealed record SlotReading(
     /// <summary>The oldest transaction whose system catalog rows the slot needs; null if there is none.</summary>
     public uint? CatalogXmin { get; init; }
 
+    /// <summary>The greater age of <c>xmin</c> and <c>catalog_xmin</c>, in transactions; 0 without either.</summary>
+    public int XminAge { get; init; }
+
     /// <summary>Whether the slot has the name, type, database and plugin of the configured permanent slot.</summary>
     public bool Matches(PermanentSlot wanted) =>
         Name == wanted.Name

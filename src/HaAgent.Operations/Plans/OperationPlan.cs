@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using HaAgent.Core.Rules.Slots;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
@@ -58,7 +59,23 @@ public abstract class OperationPlan(ClusterState cluster, ClusterOperation opera
     public abstract IEnumerable<OperationStep> GetSteps();
 
     /// <summary>Returns why no step may begin at present, with the remedy; null if one may.</summary>
-    public string? FindObstacle() => FindOwnObstacle() ?? (NextStep is { } next ? FindAbsentMember(next) : null);
+    public string? FindObstacle() =>
+        FindOwnObstacle() ?? (NextStep is { } next ? FindAbsentMember(next) : null) ?? FindSlotLoss();
+
+    /// <summary>Returns the refusal of a remaining switchover that would lose a logical slot in use, or null.</summary>
+    public string? FindSlotLoss()
+    {
+        var switchesOver = GetSteps().Any(step => step.Action is StepAction.StepDown or StepAction.Switchover);
+        if (!switchesOver || operation.Request.AllowSlotLoss)
+        {
+            return null;
+        }
+
+        var refusal = SlotsInUse.FindRefusal(cluster, Replicas.Where(CanLead).Select(replica => replica.Name));
+        return refusal is not null && operation.Request.Kind == OperationKind.Rollout
+            ? $"{refusal}, or restart the leader in place with --keep-leader"
+            : refusal;
+    }
 
     /// <summary>Returns the state with the effects that the running operation has had so far. Idempotent.</summary>
     public virtual LastingState UpdateState(LastingState state) => state;

@@ -18,6 +18,6 @@ internal sealed class RestartBySwitchoverStep : RestartStep
 
     protected override bool IsForLeader => true;
 
-    protected override OperatorRequest CreateRequest(NodeName leader) =>
-        new OperatorRequest.Switchover(leader, NodeName.None);
+    protected override OperatorRequest CreateRequest(OperationRequest rollout, NodeName leader) =>
+        new OperatorRequest.Switchover(leader, NodeName.None, AllowSlotLoss: rollout.AllowSlotLoss);
 }

@@ -1,4 +1,5 @@
 using HaAgent.Core.State.Requests;
+using HaAgent.Model.Operations;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Operations.Steps;
@@ -12,6 +13,6 @@ internal sealed class RestartLeaderStep : RestartStep
 
     protected override bool IsForLeader => true;
 
-    protected override OperatorRequest CreateRequest(NodeName leader) =>
+    protected override OperatorRequest CreateRequest(OperationRequest rollout, NodeName leader) =>
         new OperatorRequest.Restart(Filter: default, Timeout: null);
 }

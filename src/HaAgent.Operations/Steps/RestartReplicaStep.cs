@@ -1,4 +1,5 @@
 using HaAgent.Core.State.Requests;
+using HaAgent.Model.Operations;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Operations.Steps;
@@ -12,6 +13,6 @@ internal sealed class RestartReplicaStep : RestartStep
     protected override bool IsForLeader => false;
 
     // The filter protects a replica that has just been promoted.
-    protected override OperatorRequest CreateRequest(NodeName leader) =>
+    protected override OperatorRequest CreateRequest(OperationRequest rollout, NodeName leader) =>
         new OperatorRequest.Restart(new() { Role = PostgresRole.Replica }, Timeout: null);
 }

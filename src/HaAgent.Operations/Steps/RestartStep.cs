@@ -60,7 +60,7 @@ internal abstract class RestartStep : StepType
             await step.Member.DrainReadsAsync(step.Operation.Request.DrainSeconds, step.Cancellation);
         }
 
-        if (!await step.RequestAsync(CreateRequest(leader), leader))
+        if (!await step.RequestAsync(CreateRequest(step.Operation.Request, leader), leader))
         {
             return null;
         }
@@ -68,7 +68,7 @@ internal abstract class RestartStep : StepType
         return await CheckAppliedAsync(step, before.Pending, IsForLeader ? null : pendingOnLeader);
     }
 
-    protected abstract OperatorRequest CreateRequest(NodeName leader);
+    protected abstract OperatorRequest CreateRequest(OperationRequest rollout, NodeName leader);
 
     private async Task<StepOutcome> CheckAppliedAsync(
         StepContext step,

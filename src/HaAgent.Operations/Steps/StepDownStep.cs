@@ -15,6 +15,11 @@ internal sealed class StepDownStep : StepType
     internal override async Task<StepOutcome?> ExecuteAsync(StepContext step)
     {
         var self = step.Member.Status.Name;
-        return await step.RequestAsync(new OperatorRequest.Switchover(self, NodeName.None), self) ? new() : null;
+        var request = new OperatorRequest.Switchover(
+            self,
+            NodeName.None,
+            AllowSlotLoss: step.Operation.Request.AllowSlotLoss
+        );
+        return await step.RequestAsync(request, self) ? new() : null;
     }
 }

@@ -250,7 +250,13 @@ internal sealed class HousekeepingExecutor(
         CancellationToken cancellationToken
     )
     {
-        backoff.HandleResult(task, await postgres.ChangeSlotsAsync(task.Changes, cancellationToken));
+        var result = await postgres.ChangeSlotsAsync(task.Changes, cancellationToken);
+        backoff.HandleResult(task, result);
+        if (result.Succeeded)
+        {
+            loop.Node.Apply(new SlotsDropped([.. task.Changes.OfType<SlotChange.Drop>().Select(drop => drop.Name)]));
+        }
+
         loop.Node.Apply(new SlotChangeAttempted(view.At));
         postgres.RequestProbe();
     }

@@ -77,6 +77,7 @@ internal static partial class MemberRecordTask
             Pause = view.Settings.Pause,
             UsableLogicalSlots = SlotCopies.GetUsableCopies(view),
             Slots = SlotCopies.GetPublished(view),
+            SlotsInUse = view.State.Housekeeping.UnmanagedSlots.GetLogicalSlotsInUse(view),
             CopiedBytes = view.Postgres.CopiedBytes,
             Problem = NodeProblem.Describe(view),
             InvalidSettings = view.Settings.InvalidSettings,

@@ -39,8 +39,7 @@ internal static class NodeProblem
             ReplicationProblems.FindSyncProblem(view),
             ReplicationProblems.FindCascadeCycle(view),
             AgentProblems.FindSubstituteDcs(view),
-            SlotProblems.FindUnusedSlots(view, commands),
-            SlotProblems.FindLogicalSlotProblem(view),
+            .. SlotProblems.Find(view, commands),
             .. AgentProblems.Find(view, commands),
         ];
         return [.. findings.OfType<Finding>().Select(finding => finding.From(view.Self))];

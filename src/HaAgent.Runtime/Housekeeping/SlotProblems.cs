@@ -8,7 +8,26 @@ namespace HaAgent.Runtime.Housekeeping;
 /// <summary>Finds the problems of the local replication slots. The functions are pure.</summary>
 internal static class SlotProblems
 {
-    public static Finding? FindUnusedSlots(NodeView view, AdviceCommands commands)
+    /// <summary>Long enough for an alert to fire. The event remains in the journal.</summary>
+    private static readonly TimeSpan DropReportDuration = TimeSpan.FromMinutes(10);
+
+    public static IEnumerable<Finding?> Find(NodeView view, AdviceCommands commands) =>
+        [
+            .. FindDroppedSlots(view),
+            FindUnusedSlots(view, commands),
+            FindOccupiedName(view, commands) ?? FindLogicalSlotProblem(view),
+        ];
+
+    private static IEnumerable<Finding> FindDroppedSlots(NodeView view) =>
+        from dropped in view.State.Housekeeping.DroppedForeignSlots
+        where view.At < dropped.At + DropReportDuration
+        select SlotDropped.Critical(
+            $"the idle slot {dropped.Name} was dropped, because {dropped.Cause}",
+            "Initialize its consumer again. If the consumer archives WAL, take a new backup.",
+            command: null
+        );
+
+    private static Finding? FindUnusedSlots(NodeView view, AdviceCommands commands)
     {
         var unused = (view.Sql()?.Slots ?? [])
             .Where(slot => view.State.Housekeeping.UnmanagedSlots.IsUnused(view, slot))
@@ -17,6 +36,17 @@ internal static class SlotProblems
         if (unused.Count == 0)
         {
             return null;
+        }
+
+        if (view.Sql() is { InRecovery: false })
+        {
+            return unused.Find(name => !IsReportedWithSize(view, name)) is { } slot
+                ? SlotRetainsWal.Warning(
+                    $"the slot {slot} has no consumer, and retains WAL",
+                    "Start the consumer, or add the slot to ignore_slots if it may be idle. Only if the consumer is gone for good, drop the slot, which discards the changes that it has not read.",
+                    commands.Query($"SELECT pg_catalog.pg_drop_replication_slot('{slot}'); CHECKPOINT")
+                )
+                : null;
         }
 
         return SlotRetainsWal
@@ -28,7 +58,35 @@ internal static class SlotProblems
             .ForRole(isLeader: false);
     }
 
-    public static Finding? FindLogicalSlotProblem(NodeView view) =>
+    /// <summary>Returns whether the check of the server reports the slot, because it retains much WAL.</summary>
+    private static bool IsReportedWithSize(NodeView view, string slot) =>
+        view.CheckFindings.Any(finding =>
+            (finding.Kind == SlotRetainsWal && finding.Peer == slot)
+            || (finding.Kind == SlotFillsDisk && view.State.Housekeeping.OversizedSlot == slot)
+        );
+
+    /// <summary>Finds another program's slot that has the name of a slot that the agent should create.</summary>
+    private static Finding? FindOccupiedName(NodeView view, AdviceCommands commands)
+    {
+        if (view.Sql() is not { } sql || view.Cluster is not { } cluster)
+        {
+            return null;
+        }
+
+        var names = OwnSlots.GetNamed(view, cluster).Select(slot => slot.Name).ToList();
+        var occupant = sql.Slots.FirstOrDefault(slot =>
+            names.Contains(slot.Name) && !OwnSlots.Contains(view, cluster, slot)
+        );
+        return occupant is null
+            ? null
+            : SlotNotReady.Warning(
+                $"the slot {occupant.Name} is another program's, and differs from the slot that the agent needs under that name",
+                "Make the type, database and plugin in slots match it. Or drop it, which discards its position.",
+                commands.EditConfig()
+            );
+    }
+
+    private static Finding? FindLogicalSlotProblem(NodeView view) =>
         DescribeLogicalSlot(view) is { } cause
             ? SlotNotReady.Warning(
                 cause,

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Runtime.Slots;
 
-/// <summary>Log messages about permanent replication slots.</summary>
+/// <summary>Log messages about replication slots.</summary>
 internal static partial class SlotLog
 {
     [LoggerMessage(
@@ -36,6 +36,14 @@ internal static partial class SlotLog
         Message = "The logical slot {Slot} is no longer reported as recreated"
     )]
     public static partial void LossCleared(ILogger logger, string slot);
+
+    [LoggerMessage(
+        EventId = 2923,
+        Level = LogLevel.Error,
+        Message = "Dropped the idle replication slot {Slot} at {Position}, because {Cause}. "
+            + "Its consumer must be initialized again"
+    )]
+    public static partial void ForeignSlotDropped(ILogger logger, string slot, Lsn position, string cause);
 
     [LoggerMessage(
         EventId = 2093,

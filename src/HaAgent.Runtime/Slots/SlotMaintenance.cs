@@ -9,12 +9,14 @@ namespace HaAgent.Runtime.Slots;
 internal sealed class SlotMaintenance
 {
     private readonly SlotSpaceMonitor _spaceMonitor;
+    private readonly ForeignSlotDropper _foreignSlots;
     private readonly RecreatedSlotReporter _recreatedSlots;
     private readonly LogicalSlotManager _logicalSlots;
 
-    public SlotMaintenance(IDcs dcs, IServerSlots postgres, LoopServices loop)
+    public SlotMaintenance(IDcs dcs, IPostgresServer postgres, LoopServices loop)
     {
         _spaceMonitor = new SlotSpaceMonitor(postgres, loop);
+        _foreignSlots = new ForeignSlotDropper(postgres, loop);
         _recreatedSlots = new RecreatedSlotReporter(dcs, loop.Logger);
         _logicalSlots = new LogicalSlotManager(postgres, _recreatedSlots, loop);
     }
@@ -23,6 +25,7 @@ internal sealed class SlotMaintenance
     public void Start(NodeView view)
     {
         _spaceMonitor.Start(view);
+        _foreignSlots.Start(view);
         _recreatedSlots.Remind(view);
         _logicalSlots.Start(view);
     }

@@ -9,7 +9,7 @@ namespace HaAgent.Runtime.Slots;
 
 /// <summary>
 /// Creates the physical slots that this server needs, advances the slots whose consumers stream from other servers, and
-/// drops obsolete slots.
+/// drops obsolete slots, except those of other programs.
 /// </summary>
 /// <remarks>
 /// An inactive slot retains WAL and old row versions until it is advanced or dropped. Creating and advancing logical
@@ -98,20 +98,10 @@ internal static class SlotPlanner
     {
         var wanted = WantedSlots.GetPhysical(view, sql, cluster);
         var absentMemberSlots = WantedSlots.GetRetainedNames(view, sql, cluster);
-        var present = sql.Slots.Where(slot => slot.IsPhysical).ToDictionary(slot => slot.Name);
-        var toDrop = present.Values.Where(slot =>
-            !slot.Active && slot.Name != view.Self.ToSlotName() && IsObsolete(slot)
-        );
+        var toDrop = GetObsolete(view, sql, cluster).Where(slot => !IsForeign(view, cluster, slot)).ToList();
+        var present = sql.Slots.Except(toDrop).ToDictionary(slot => slot.Name);
         var changes = ImmutableArray.CreateBuilder<SlotChange>();
-        changes.AddRange(
-            sql.Slots.Where(slot => IsObsoleteLogical(view, sql, cluster, slot))
-                .Select(slot => new SlotChange.Drop(slot.Name))
-        );
-        foreach (var slot in toDrop.ToArray())
-        {
-            changes.Add(new SlotChange.Drop(slot.Name));
-            present.Remove(slot.Name);
-        }
+        changes.AddRange(toDrop.Select(slot => new SlotChange.Drop(slot.Name)));
 
         // Replicas also keep slots for absent members, in case they are promoted. The primary does not recreate such
         // slots, because an operator may have dropped one to free disk space.
@@ -126,13 +116,34 @@ internal static class SlotPlanner
                 continue;
             }
 
-            if (CanAdvance(slot) && wantedSlot.ConsumedLsn > slot.Restart)
+            if (slot.IsPhysical && CanAdvance(slot) && wantedSlot.ConsumedLsn > slot.Restart)
             {
                 changes.Add(new SlotChange.Advance(name, wantedSlot.ConsumedLsn));
             }
         }
 
         return changes.ToImmutable();
+    }
+
+    /// <summary>
+    /// Returns the idle slots of other programs that may be dropped if they endanger the server. It does not include a
+    /// slot that the settings protect, a failover slot of the primary, or its logical slots if <c>slots</c> has none.
+    /// </summary>
+    public static IEnumerable<SlotReading> GetExpendableForeignSlots(NodeView view)
+    {
+        var mayDrop = CanChangeSlots(view) && !FailsafePolicy.UsesFailsafeSlotPositions(view);
+        return mayDrop && view.Sql() is { } sql && view.Cluster is { } cluster
+            ? GetObsolete(view, sql, cluster).Where(slot => IsForeign(view, cluster, slot))
+            : [];
+    }
+
+    /// <summary>Returns the idle slots that the cluster does not need, including those of other programs.</summary>
+    private static IEnumerable<SlotReading> GetObsolete(NodeView view, SqlReading.Answered sql, ClusterState cluster)
+    {
+        var wanted = WantedSlots.GetPhysical(view, sql, cluster);
+        var absentMemberSlots = WantedSlots.GetRetainedNames(view, sql, cluster);
+        var physical = sql.Slots.Where(slot => slot.IsPhysical && !slot.Active && slot.Name != view.Self.ToSlotName());
+        return sql.Slots.Where(slot => IsObsoleteLogical(view, sql, cluster, slot)).Concat(physical.Where(IsObsolete));
 
         bool IsObsolete(SlotReading slot)
         {
@@ -143,6 +154,15 @@ internal static class SlotPlanner
 
             return (slot.IsLost || !absentMemberSlots.Contains(slot.Name)) && CanDrop(view, cluster, slot);
         }
+    }
+
+    /// <summary>Returns whether the slot is another program's, and not just left over from a leader change.</summary>
+    private static bool IsForeign(NodeView view, ClusterState cluster, SlotReading slot)
+    {
+        var isLeftover =
+            (slot.BlocksSynchronization && view.IsLeaderRunningPrimary())
+            || view.State.Housekeeping.UnmanagedSlots.IsAbandonedLeftover(view, slot);
+        return !isLeftover && !OwnSlots.Contains(view, cluster, slot);
     }
 
     /// <summary>
@@ -179,7 +199,7 @@ internal static class SlotPlanner
         && (slot.HasXmin ? view.HasOtherLeader() || !sql.InRecovery : !slot.Restart.IsKnown);
 
     /// <summary>
-    /// Returns whether a logical slot must be dropped because it is invalidated, does not match the <c>slots</c>
+    /// Returns whether a logical slot is obsolete because it is invalidated, does not match the <c>slots</c>
     /// setting, is abandoned on a standby, or blocks PostgreSQL's own synchronization of failover slots.
     /// </summary>
     private static bool IsObsoleteLogical(

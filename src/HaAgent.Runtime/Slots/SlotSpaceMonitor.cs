@@ -40,6 +40,9 @@ internal sealed class SlotSpaceMonitor(IServerSlots postgres, LoopServices loop)
     public static SlotReading? FindLargest(SqlReading.Answered sql) =>
         sql.Slots.Where(slot => slot.Restart.IsKnown && slot.Restart < sql.Position).MinBy(slot => slot.Restart.Value);
 
+    /// <summary>Returns whether a slot retains more WAL than there is free space. Both values are in bytes.</summary>
+    public static bool IsOversized(ulong retained, long free) => retained > Math.Max((ulong)free, MinReportedBytes);
+
     private async Task CheckFreeSpaceAsync(string slot, ulong retained)
     {
         var free = await loop.Faults.EvaluateAsync(
@@ -55,7 +58,7 @@ internal sealed class SlotSpaceMonitor(IServerSlots postgres, LoopServices loop)
 
         // Halve the limit for a slot that is already published as oversized, so that the result does not flap.
         var limit = slot == loop.Node.State.Housekeeping.OversizedSlot ? bytes / 2 : bytes;
-        PublishOversizedSlot(retained > Math.Max((ulong)limit, MinReportedBytes) ? slot : null);
+        PublishOversizedSlot(IsOversized(retained, limit) ? slot : null);
     }
 
     private void PublishOversizedSlot(string? oversizedSlot)

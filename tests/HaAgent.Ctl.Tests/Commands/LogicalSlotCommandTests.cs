@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using HaAgent.Ctl.Tests.Doubles;
 
 namespace HaAgent.Ctl.Tests.Commands;
@@ -20,6 +21,33 @@ public class LogicalSlotCommandTests
         Assert.Equal(1, result.ExitCode);
         Assert.Contains("n1 has no usable copy of the logical slot cdc", result.Error, Ordinal);
         Assert.Empty(leader.Requests);
+    }
+
+    [Theory]
+    [InlineData("--candidate=n1")]
+    [InlineData("--scheduled=2099-01-01T00:00:00+00:00")]
+    public async Task RefusesSwitchover_WhenSlotInUseWouldBeLost(string option)
+    {
+        await using var leader = new FakeMemberApi((200, "done"));
+        var cluster = SampleClusters.ThreeMembers(leader.Url);
+        var member = JsonNode.Parse(cluster["members/n0"]!)!;
+        member["haagent"] = JsonNode.Parse(
+            """{"slots_in_use":[{"name":"cdc","database":"app","plugin":"pgoutput"}]}"""
+        );
+        cluster["members/n0"] = member.ToJsonString();
+
+        var result = await new InProcessCtl(cluster).RunAsync("switchover", "batman", option, "--force");
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains(
+            """-s 'slots.cdc={type: logical, database: "app", plugin: "pgoutput"}'""",
+            result.Error,
+            Ordinal
+        );
+        Assert.Empty(leader.Requests);
+
+        await new InProcessCtl(cluster).RunAsync("switchover", "batman", option, "--force", "--allow-slot-loss");
+        Assert.NotEmpty(leader.Requests);
     }
 
     [Fact]

@@ -267,6 +267,21 @@ public class DryRunTests
     }
 
     [Fact]
+    public void RefusesSwitchover_ThatWouldLoseSlotInUse()
+    {
+        var survey = Healthy()
+            .WithMember("a", member => member with { SlotsInUse = [new("cdc", "db", "pgoutput")] })
+            .WithMember("c", member => member with { Slots = ["cdc"] });
+
+        AssertFails(survey, Switchover("b"), "would lose the logical slot cdc");
+        AssertFails(survey, Switchover(""), "would lose the logical slot cdc");
+        Assert.True(Evaluate(survey, Switchover("c")).WouldSucceed);
+        Assert.True(Evaluate(survey, Switchover("b") with { AllowSlotLoss = true }).WouldSucceed);
+        Assert.True(Evaluate(survey, Failover("b")).WouldSucceed);
+        Assert.Equal("slot_not_permanent", Assert.Single(SlotFindings.Find(survey)).Id);
+    }
+
+    [Fact]
     public void ReportsTheLoss_WhenLeaderCannotHandOver()
     {
         var lagging = Healthy().Behind("b", 2 << 20);

@@ -83,7 +83,7 @@ public class SlotManagementTests : ClusterTestBase
     }
 
     [Fact]
-    public async Task MaintainsPermanentSlotsAndDropsUnknownOnes()
+    public async Task MaintainsPermanentSlotsAndDropsOnlyFormerOnes()
     {
         var leader = await StartAsync(
             new ClusterOptions
@@ -96,6 +96,7 @@ public class SlotManagementTests : ClusterTestBase
                     {
                         ["archive"] = new JsonObject { ["type"] = "physical" },
                         ["reports"] = new JsonObject { ["database"] = "postgres", ["plugin"] = "pgoutput" },
+                        ["retired"] = new JsonObject { ["type"] = "physical" },
                         // This name conflicts with the slot of the member c.
                         ["c"] = new JsonObject { ["database"] = "postgres", ["plugin"] = "pgoutput" },
                     },
@@ -126,12 +127,12 @@ public class SlotManagementTests : ClusterTestBase
         Assert.Equal(0, await CountSlotsAsync(leader, "slot_name = 'c' AND plugin IS NOT NULL"));
         await WaitForListedProblemAsync(leader, "the logical slot c is not created");
 
-        await AssertUnknownSlotsAreDroppedAsync(leader);
+        await AssertOnlyFormerSlotsAreDroppedAsync(leader);
         await AssertInvalidatedSlotsAreRecreatedAsync(leader);
         await AssertMissingPluginIsReportedAsync(leader);
     }
 
-    private static async Task AssertUnknownSlotsAreDroppedAsync(TestNode leader)
+    private static async Task AssertOnlyFormerSlotsAreDroppedAsync(TestNode leader)
     {
         var supportsFailoverSlots = PostgresInstallation.Major >= 17;
         if (supportsFailoverSlots)
@@ -145,8 +146,14 @@ public class SlotManagementTests : ClusterTestBase
             "SELECT pg_create_physical_replication_slot('by_hand', true), pg_create_physical_replication_slot('forgotten', true)"
         );
         await leader.QueryAsync("SELECT pg_create_logical_replication_slot('forgotten_too', 'pgoutput')");
-        await Eventually.HoldsAsync("the unknown slots are dropped", LongTimeout, async () =>
-            await CountSlotsAsync(leader, "slot_name LIKE 'forgotten%'") == 0
+        Assert.Equal(1, await CountSlotsAsync(leader, "slot_name = 'retired'"));
+        await leader.Rest.PatchConfigAsync(new() { ["slots"] = new JsonObject { ["retired"] = null } });
+        await Eventually.HoldsAsync("the slot that has left the configuration is dropped", LongTimeout, async () =>
+            await CountSlotsAsync(leader, "slot_name = 'retired'") == 0
+        );
+        Assert.Equal(2, await CountSlotsAsync(leader, "slot_name LIKE 'forgotten%'"));
+        await leader.QueryAsync(
+            "SELECT pg_drop_replication_slot('forgotten'), pg_drop_replication_slot('forgotten_too')"
         );
         Assert.Equal(1, await CountSlotsAsync(leader, "slot_name = 'by_hand'"));
         Assert.Equal(supportsFailoverSlots ? 1 : 0, await CountSlotsAsync(leader, "slot_name = 'native'"));

@@ -46,6 +46,7 @@ public class NodeRecordFormatTests
             RememberedTimeline = acknowledged.Timeline,
             Sync = new(new(names[0]), names.Length - 1, [.. names], DcsVersion.Absent),
             KnownMembers = [.. names.Select(name => new KnownMember(new(name), "http://10.0.0.2:8008/patroni"))],
+            OwnSlots = [new("barman"), new("reports", names[0], names[^1])],
         };
 
     [Fact]
@@ -53,9 +54,29 @@ public class NodeRecordFormatTests
         {
             var read = Assert.IsType<NodeRecordReading.Found>(Read(NodeRecordFormat.Write(record, Cluster))).Record;
             Assert.Equal(record.KnownMembers, read.KnownMembers);
+            Assert.Equal(record.OwnSlots, read.OwnSlots);
             Assert.True(record.Sync.HasSameContentAs(read.Sync));
-            Assert.Equal(record with { KnownMembers = read.KnownMembers, Sync = read.Sync }, read);
+            Assert.Equal(
+                record with
+                {
+                    KnownMembers = read.KnownMembers,
+                    OwnSlots = read.OwnSlots,
+                    Sync = read.Sync,
+                },
+                read
+            );
         });
+
+    [Fact]
+    public void OwnsSlotsOfKnownMembers_OnlyIfRecordHasNoListOfSlots()
+    {
+        var record = new NodeRecord { KnownMembers = [new(new("node-2"), "http://10.0.0.2:8008/patroni")] };
+        var json = NodeRecordFormat.Write(record, Cluster);
+        var released = json.Replace(",\"slots\":[]", "", StringComparison.Ordinal);
+
+        Assert.Empty(Assert.IsType<NodeRecordReading.Found>(Read(json)).Record.OwnSlots);
+        Assert.Equal([new("node_2")], Assert.IsType<NodeRecordReading.Found>(Read(released)).Record.OwnSlots);
+    }
 
     /// <summary>The file has no checksum, so a digit that is replaced with another digit cannot be detected.</summary>
     [Fact]

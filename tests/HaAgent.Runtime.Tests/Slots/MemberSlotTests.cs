@@ -126,7 +126,10 @@ public class MemberSlotTests
         SlotReading[] present = [Slot("a", Given.DefaultLsn), Slot("c", Given.DefaultLsn)];
         Assert.Empty(GetChanges(view, [.. present, Slot("gone")]));
         Assert.Equal([new SlotChange.CreatePhysical("gone")], GetChanges(view, present)); // in case of a promotion
-        Assert.Equal([new SlotChange.Drop("gone")], GetChanges(Given.Replica(), [.. present, Slot("gone")]));
+        Assert.Equal(
+            [new SlotChange.Drop("gone")],
+            GetChanges(Given.Replica().WithOwnSlots(new PermanentSlot("gone")), [.. present, Slot("gone")])
+        );
     }
 
     /// <summary>
@@ -167,7 +170,10 @@ public class MemberSlotTests
     public void DoesNotDropIgnoredSlots()
     {
         IgnoredSlot[] ignored = [new("backup"), new("barman", Type: "physical")];
-        var view = Given.Replica().WithSettings(s => s with { IgnoredSlots = [.. ignored] });
+        var view = Given
+            .Replica()
+            .WithOwnSlots(new("backup"), new("barman"), new("forgotten"))
+            .WithSettings(s => s with { IgnoredSlots = [.. ignored] });
         Assert.Equal(
             [new SlotChange.Drop("forgotten")],
             GetChanges(
@@ -190,8 +196,9 @@ public class MemberSlotTests
     public void DoesNotDropSlots_WhenPausedOrWithoutLeader()
     {
         SlotReading[] present = [Slot("a", Given.DefaultLsn), Slot("c", Given.DefaultLsn), Slot("forgotten")];
-        Assert.Empty(GetChanges(Given.Replica().Paused(), present));
-        Assert.Empty(GetChanges(Given.Replica().WithoutLeader(), present));
+        var replica = Given.Replica().WithOwnSlots(new PermanentSlot("forgotten"));
+        Assert.Empty(GetChanges(replica.Copy().Paused(), present));
+        Assert.Empty(GetChanges(replica.Copy().WithoutLeader(), present));
     }
 
     /// <summary>

@@ -88,50 +88,55 @@ public class PermanentSlotTests
     }
 
     [Fact]
-    public void DropsSlot_WhenInvalidatedOrDifferentFromConfiguration()
+    public void DropsSlot_WhenInvalidated()
     {
         var primary = WithPermanentSlots(Given.Primary());
         Assert.Contains(new SlotChange.Drop("backup"), GetChanges(primary, Physical("backup") with { IsLost = true }));
         Assert.Contains(new SlotChange.Drop("cdc"), GetChanges(primary, Logical("cdc") with { IsLost = true }));
-        Assert.Contains(new SlotChange.Drop("cdc"), GetChanges(primary, Logical("cdc") with { Plugin = "wal2json" }));
-        Assert.Contains(new SlotChange.Drop("cdc"), GetChanges(primary, Logical("cdc") with { Database = "other" }));
-        Assert.Contains(new SlotChange.Drop("cdc"), GetChanges(primary, Physical("cdc")));
-        Assert.Contains(new SlotChange.Drop("backup"), GetChanges(primary, Logical("backup")));
         Assert.DoesNotContain(new SlotChange.Drop("cdc"), GetChanges(primary, Logical("cdc")));
     }
 
-    [Fact]
-    public void DropsUnlistedLogicalSlots_WhenAnyIsConfigured()
+    [Theory]
+    [InlineData("cdc", "app", "wal2json")]
+    [InlineData("cdc", "other", "pgoutput")]
+    [InlineData("cdc", null, null)]
+    [InlineData("backup", "app", "pgoutput")]
+    public void ReplacesSlotThatDiffersFromItsEntry_OnlyIfItIsTheAgents(string name, string? database, string? plugin)
     {
-        Assert.Contains(new SlotChange.Drop("old"), GetChanges(WithPermanentSlots(Given.Primary()), Logical("old")));
-        Assert.DoesNotContain(
-            new SlotChange.Drop("old"),
-            GetChanges(WithPermanentSlots(Given.Primary()), Logical("old") with { Active = true })
+        var slot = Logical(name) with { IsPhysical = plugin is null, Database = database, Plugin = plugin };
+        var primary = WithPermanentSlots(Given.Primary()).WithSlots(slot);
+
+        Assert.DoesNotContain(GetChanges(primary, slot), change => change.Name == name);
+        Assert.Contains(
+            $"the slot {name} is another program's",
+            NodeProblem.Describe(primary),
+            StringComparison.Ordinal
         );
+
+        primary = primary.WithOwnSlots(new PermanentSlot(name, database, plugin));
+        Assert.Contains(new SlotChange.Drop(name), GetChanges(primary, slot));
+    }
+
+    [Fact]
+    public void DropsFormerLogicalSlot_WhenAnyIsConfigured()
+    {
+        var primary = WithPermanentSlots(Given.Primary()).WithOwnSlots(Cdc with { Name = "old" });
+        var drop = new SlotChange.Drop("old");
+
+        Assert.Contains(drop, GetChanges(primary, Logical("old")));
+        Assert.DoesNotContain(drop, GetChanges(primary, Logical("old") with { Active = true }));
+        Assert.DoesNotContain(drop, GetChanges(primary.Copy().Paused(), Logical("old")));
         Assert.DoesNotContain(
-            new SlotChange.Drop("old"),
-            GetChanges(WithPermanentSlots(Given.Primary()).Paused(), Logical("old"))
-        );
-        Assert.DoesNotContain(
-            new SlotChange.Drop("old"),
+            drop,
             GetChanges(
-                WithPermanentSlots(Given.Primary()).WithSettings(s => s with { IgnoredSlots = [new(null, "logical")] }),
+                primary.Copy().WithSettings(s => s with { IgnoredSlots = [new(null, "logical")] }),
                 Logical("old")
             )
         );
         Assert.DoesNotContain(
-            new SlotChange.Drop("old"),
-            GetChanges(Given.Primary().WithSettings(s => s with { PermanentSlots = [Backup] }), Logical("old"))
+            drop,
+            GetChanges(primary.Copy().WithSettings(s => s with { PermanentSlots = [Backup] }), Logical("old"))
         );
-    }
-
-    [Fact]
-    public void KeepsTheSlotOfATableCopy_OnlyOnThePrimary()
-    {
-        var slot = Logical("pg_16389_sync_16384_7312345678901234567");
-
-        Assert.DoesNotContain(new SlotChange.Drop(slot.Name), GetChanges(WithPermanentSlots(Given.Primary()), slot));
-        Assert.Contains(new SlotChange.Drop(slot.Name), GetChanges(WithPermanentSlots(Given.Replica()), slot));
     }
 
     [Fact]

@@ -31,6 +31,18 @@ public class UnmanagedSlotTests
         Assert.Equal((isReported, isDropped), Wait(Standby(LeftOver with { ConfirmedFlush = new(position) }), seconds));
 
     [Fact]
+    public void OnlyReportsSlot_ThatAProgramHasCreatedOnTheStandby()
+    {
+        var standby = Standby(LeftOver with { ConfirmedFlush = new(101) })
+            .With(view => view with { Postgres = view.Postgres with { ServerVersion = 160000 } });
+        Assert.Equal((true, false), Wait(standby, 3600));
+    }
+
+    [Fact]
+    public void OnlyReportsPhysicalSlot_OnFormerPrimary() =>
+        Assert.Equal((true, false), Wait(Standby(LeftOver with { IsPhysical = true }), 3600));
+
+    [Fact]
     public void KeepsSlot_WhenItsConsumerOnTheStandbyDisconnects() =>
         Assert.Equal((false, false), Wait(Standby(LeftOver with { Active = true }).WithSlots(LeftOver), 300));
 
@@ -49,8 +61,15 @@ public class UnmanagedSlotTests
     }
 
     [Fact]
-    public void KeepsSlot_WhileThisServerMayBecomePrimaryAgain() =>
-        Assert.Equal((false, false), Wait(Standby(LeftOver).WithLeader("b"), 3600));
+    public void KeepsSlot_WhileThisServerMayBecomePrimaryAgain()
+    {
+        var standby = Standby(LeftOver).WithLeader("b");
+        Assert.Equal((false, false), Wait(standby, 3600));
+        Assert.Equal(
+            (false, false),
+            Wait(standby.WithSettings(s => s with { PermanentSlots = [new("reports", "app", "p")] }), 3600)
+        );
+    }
 
     [Theory]
     [InlineData(true, false)]

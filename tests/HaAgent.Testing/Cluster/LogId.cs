@@ -39,6 +39,7 @@ public enum LogId
     NoHandover = 2810,
     SlotLossUnacknowledged = 2920,
     SlotLoss = 2922,
+    ForeignSlotDropped = 2923,
     EndpointSwitched = 3100,
     WatchEnded = 3102,
     WatchCrash = 3103,

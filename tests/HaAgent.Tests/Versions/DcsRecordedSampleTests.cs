@@ -330,6 +330,7 @@ public sealed class DcsRecordedSampleTests
             ShortTtl = member.ShortTtl,
             UsableLogicalSlots = member.UsableLogicalSlots ?? [],
             Slots = member.Slots,
+            SlotsInUse = member.SlotsInUse,
             WalKey = member.WalKey,
             CheckpointerPid = (int?)member.CheckpointerPid,
             ReportsDcsRollback = member.ReportsDcsRollback,

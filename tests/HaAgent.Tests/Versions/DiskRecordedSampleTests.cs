@@ -78,6 +78,7 @@ public sealed class DiskRecordedSampleTests : IDisposable
             RememberedTimeline = new(4),
             Dcs = new(ulong.MaxValue, new(17), new("1a,2b,3c", 6)),
             KnownMembers = [new(new("b"), "http://10.0.0.2:8008/patroni")],
+            OwnSlots = [new("b"), new("reports", "app", "pgoutput")],
             Sync = new(new("a"), 1, ["b", "c"], default),
         };
         AssertFile("data.haagent-record", ".json", record, SaveRecord, ReadRecord);

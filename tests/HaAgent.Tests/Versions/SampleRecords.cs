@@ -39,6 +39,7 @@ internal static class SampleRecords
         ShortTtl = TimeSpan.FromSeconds(5),
         UsableLogicalSlots = ["reports"],
         Slots = ["archive"],
+        SlotsInUse = [new("cdc", "app", "pgoutput")],
         WalKey = "a2V5",
         CheckpointerPid = 4243,
         ReportsDcsRollback = true,

@@ -429,6 +429,10 @@ internal sealed class Given
             }
         );
 
+    /// <summary>Lists the slots in the node record, as those that the agent manages or has managed.</summary>
+    public Given WithOwnSlots(params PermanentSlot[] slots) =>
+        WithState(state => state.With(new() { Record = state.Data.Record with { OwnSlots = [.. slots] } }));
+
     /// <summary>Puts the leader a and c into the site east, and b into west.</summary>
     public static Given WithSites(Given given) =>
         given.WithCluster(cluster =>

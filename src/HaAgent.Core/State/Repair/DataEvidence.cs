@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 
@@ -189,6 +190,10 @@ public sealed record DataEvidence
             VerifiedEnd = end,
         };
     }
+
+    /// <summary>Forgets dropped slots, because another program may reuse a name before the next probe.</summary>
+    internal DataEvidence WithoutSlots(ImmutableArray<string> names) =>
+        WithRecord(Record with { OwnSlots = Record.OwnSlots.RemoveAll(slot => names.Contains(slot.Name)) });
 
     internal DataEvidence WithoutCleanShutdown() => this with { VerifiedEnd = null };
 

@@ -55,6 +55,9 @@ public sealed record MemberRecordFields
     /// <inheritdoc cref="HaAgent.Model.Cluster.Member.Slots"/>
     public ImmutableArray<string> Slots { get; init; } = [];
 
+    /// <inheritdoc cref="HaAgent.Model.Cluster.Member.SlotsInUse"/>
+    public ImmutableArray<PermanentSlot> SlotsInUse { get; init; } = [];
+
     /// <inheritdoc cref="HaAgent.Model.Cluster.Member.WalKey"/>
     public string? WalKey { get; init; }
 

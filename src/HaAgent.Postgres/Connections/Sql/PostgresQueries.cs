@@ -124,7 +124,8 @@ internal static class PostgresQueries
                        to_json(s)->'failover',
                        r.in_recovery AND to_json(s)->>'synced' = 'false'
                            AND current_setting('sync_replication_slots', true) = 'on',
-                       r.in_recovery AND to_json(s)->>'synced' = 'true'))::text
+                       r.in_recovery AND to_json(s)->>'synced' = 'true',
+                       GREATEST(age(xmin), age(catalog_xmin), 0)))::text
                   FROM pg_replication_slots s WHERE NOT temporary),
                CASE WHEN r.in_recovery
                     THEN (SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'startup') END,

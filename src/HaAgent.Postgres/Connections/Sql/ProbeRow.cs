@@ -138,6 +138,7 @@ internal static class ProbeRow
             CatalogXmin = ReadString(entry[SlotField.CatalogXmin]) is { } xid
                 ? uint.Parse(xid, CultureInfo.InvariantCulture)
                 : null,
+            XminAge = entry[SlotField.XminAge].GetInt32(),
             IsFailover = entry[SlotField.IsFailover].ValueKind == JsonValueKind.True,
             IsSynchronized = entry[SlotField.IsSynchronized].ValueKind == JsonValueKind.True,
             BlocksSynchronization =
@@ -246,5 +247,6 @@ internal static class ProbeRow
         public const int IsFailover = 10;
         public const int IsUnsynchronizedOnStandby = 11;
         public const int IsSynchronized = 12;
+        public const int XminAge = 13;
     }
 }
