@@ -1,5 +1,4 @@
 using HaAgent.Core.Decisions;
-using HaAgent.Core.Node;
 using HaAgent.Core.Tests.Rules.Examples;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Cluster.Records;

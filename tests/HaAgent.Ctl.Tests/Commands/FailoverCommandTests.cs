@@ -8,6 +8,7 @@ public class FailoverCommandTests
     public async Task SendsNamedCandidate()
     {
         await using var leader = new FakeMemberApi((200, """Successfully failed over to "n1"."""));
+        leader.ResponsesByPath["/why"] = (503, "");
         var result = await new InProcessCtl(SampleClusters.ThreeMembers(leader.Url)) { Input = "n1\ny\n" }.RunAsync(
             "failover",
             "batman"
@@ -37,6 +38,7 @@ public class FailoverCommandTests
     {
         await using var other = new FakeMemberApi();
         await using var candidate = new FakeMemberApi((200, "done"));
+        candidate.ResponsesByPath["/why"] = (503, "");
         var cluster = SampleClusters.ThreeMembers(other.Url);
         cluster["leader"] = null;
         cluster["members/n1"] = SampleClusters.ReplicaMemberJson("10.0.0.2", candidate.Url);

@@ -38,6 +38,7 @@ public sealed class ScriptingTests
         {
             await using var api = new FakeMemberApi((status, body), (200, ""));
             api.ResponsesByPath["/patroni"] = (503, """{"state":"start failed"}""");
+            api.ResponsesByPath["/why"] = api.ResponsesByPath["/patroni"];
             var cluster = SampleClusters.ThreeMembers(api.Url);
             var ctl = new InProcessCtl(cluster)
             {

@@ -2,7 +2,6 @@ using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.State.Election;
-using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 using HaAgent.Shared.Nodes;
 using static HaAgent.Core.Tests.Rules.Examples.RuleExample;
