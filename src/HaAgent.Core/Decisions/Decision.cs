@@ -69,6 +69,12 @@ public closed record Decision
         /// <see cref="FinalPosition"/> is then elected automatically.
         /// </summary>
         public bool IsCleanStop { get; init; }
+
+        /// <summary>
+        /// Whether an operator may start the server as primary again, so that <see cref="FinalPosition"/> must not be
+        /// published as the end of its timeline.
+        /// </summary>
+        public bool MayContinueTimeline { get; init; }
     }
 
     /// <summary>Query the role and WAL position of other members through their REST API.</summary>

@@ -28,10 +28,10 @@ public sealed record ClusterStatus(
     public Timeline FinalTimeline { get; init; }
 
     /// <summary>
-    /// The last leader if it shut its primary down cleanly at the final LSN, so that its disk has every commit; none
-    /// after a crash, fencing or a fault of the disk.
+    /// The shutdown of the last leader's primary, whose disk then has every commit; null after a crash, fencing or a
+    /// fault of the disk.
     /// </summary>
-    public NodeName CleanlyStopped { get; init; }
+    public CleanStop? CleanStop { get; init; }
 
     /// <summary>
     /// The last leader if it has applied a pause, and has not held a lease since that pause ended; otherwise null.

@@ -223,14 +223,26 @@ internal sealed class LockEffects(
 
         if (release.FinalPosition.IsKnown)
         {
-            var timeline = (view.State.Procedure as Switchover)?.Timeline
-                ?? MissingWal.GetFinalWal(view)?.Final.Timeline
-                ?? MissingWal.GetShutdownCheckpoint(view)?.Timeline
-                ?? Timeline.Unknown;
-            var stopped = release.IsCleanStop ? view.Self : NodeName.None;
-            var status = StatusRecord.WithOptime(view.Cluster?.Status.Raw, release.FinalPosition, timeline, stopped);
+            var status = CreateFinalStatus(view, release);
             _writer.LogIfNotWritten("status", await _writer.WriteAsync(view, DcsRecord.Status, status, expected: null));
         }
+    }
+
+    private static string CreateFinalStatus(NodeView view, Decision.ReleaseLock release)
+    {
+        var stored = view.Cluster?.Status ?? ClusterStatus.Empty;
+        var timeline = (view.State.Procedure as Switchover)?.Timeline
+            ?? MissingWal.GetFinalWal(view)?.Final.Timeline
+            ?? MissingWal.GetShutdownCheckpoint(view)?.Timeline
+            ?? Timeline.Unknown;
+        var stop = release.IsCleanStop ? new CleanStop(view.Self, timeline) : null;
+        if (!release.MayContinueTimeline)
+        {
+            return StatusRecord.WithOptime(stored.Raw, release.FinalPosition, timeline, stop);
+        }
+
+        var status = StatusRecord.WithOptime(stored.Raw, release.FinalPosition, Timeline.Unknown, stop);
+        return StatusRecord.WithPause(status, stored.Paused) ?? status;
     }
 
     private async Task ReleaseAsync(NodeView view, Decision.ReleaseLock release)

@@ -37,6 +37,20 @@ public class CleanStopRuleTests
     }
 
     [Fact]
+    public void DoesNotEndTheTimeline_WhenThePrimaryIsStoppedInAPause()
+    {
+        var paused = CleanStopExamples
+            .StoppedForRestart()
+            .WithState(s => s.With(new() { IsShutdownRequested = false }));
+        var release = Release(paused.Paused());
+
+        Assert.Equal(
+            (true, Checkpoint, true),
+            (release.IsCleanStop, release.FinalPosition, release.MayContinueTimeline)
+        );
+    }
+
+    [Fact]
     public void PublishesNoCleanStop_AfterFencingOrACrash()
     {
         var fenced = CleanStopExamples
@@ -50,11 +64,11 @@ public class CleanStopRuleTests
     [Fact]
     public void NextStatusErasesTheCleanStop()
     {
-        var stopped = StatusRecord.WithOptime(null, Checkpoint, new(1), new("a"));
+        var stopped = StatusRecord.WithOptime(null, Checkpoint, new(1), new(new("a"), new(1)));
 
-        Assert.Equal("a", Read(stopped).CleanlyStopped.Value);
-        Assert.True(Read(StatusRecord.WithOptime(stopped, Checkpoint, new(2))).CleanlyStopped.IsNone);
-        Assert.True(Read(StatusRecord.Write(Checkpoint, [], [], new(2))).CleanlyStopped.IsNone);
+        Assert.Equal(new CleanStop(new("a"), new(1)), Read(stopped).CleanStop);
+        Assert.Null(Read(StatusRecord.WithOptime(stopped, Checkpoint, new(2))).CleanStop);
+        Assert.Null(Read(StatusRecord.Write(Checkpoint, [], [], new(2))).CleanStop);
     }
 
     private static Decision.ReleaseLock Release(Given given) =>

@@ -118,7 +118,7 @@ internal static class Eligibility
     /// </remarks>
     public static Reason? CheckCleanStop(NodeView view)
     {
-        if (view.Cluster?.Status is not { CleanlyStopped.IsNone: false } status || view.IsDcsFromBeforeUpgrade())
+        if (view.Cluster?.Status is not { CleanStop: { } stop } status || view.IsDcsFromBeforeUpgrade())
         {
             return null;
         }
@@ -131,16 +131,14 @@ internal static class Eligibility
 
         var facts = new Facts
         {
-            Node = status.CleanlyStopped,
+            Node = stop.Leader,
             LocalLsn = view.Position(),
             LocalTimeline = view.Timeline(),
             OtherLsn = status.Optime,
-            OtherTimeline = status.FinalTimeline,
+            OtherTimeline = stop.Timeline,
         };
         var lacksWal =
-            view.Timeline() == status.FinalTimeline
-                ? view.Position() < status.Optime
-                : view.Timeline() < status.FinalTimeline;
+            view.Timeline() == stop.Timeline ? view.Position() < status.Optime : view.Timeline() < stop.Timeline;
         return lacksWal ? new Reason(ReasonId.BehindStoppedLeader, facts) : null;
     }
 

@@ -18,7 +18,7 @@ internal static class PausedPrimary
         }
 
         var recorded = cluster.Status.Paused?.Name == leader ? cluster.Status.Paused : null;
-        var isRemembered = view.State.Dcs.HasUnrecordedPause && cluster.Status.CleanlyStopped != leader;
+        var isRemembered = view.State.Dcs.HasUnrecordedPause && cluster.Status.CleanStop?.Leader != leader;
         if (recorded is null && !isRemembered)
         {
             return false;

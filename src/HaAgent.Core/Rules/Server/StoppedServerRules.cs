@@ -84,7 +84,19 @@ internal static class StoppedServerRules
             return null;
         }
 
-        return new ReleaseLock(Lsn.Unknown, view.Settings.LoopWait, ReasonId.PauseReleaseNotRunning);
+        var canReadDisk = MissingWal.IsCurrentPrimary(view) && !view.State.WriteHealth.HasFault;
+        if (canReadDisk && view.Directory()?.WalEnd is null)
+        {
+            return new Wait(ReasonId.ReadingWalEnd);
+        }
+
+        // The operator may also have stopped the replicas, and may start them first.
+        var checkpoint = canReadDisk ? MissingWal.GetShutdownCheckpoint(view) : null;
+        return new ReleaseLock(checkpoint?.Lsn ?? Lsn.Unknown, view.Settings.LoopWait, ReasonId.PauseReleaseNotRunning)
+        {
+            IsCleanStop = checkpoint is not null,
+            MayContinueTimeline = true,
+        };
     }
 
     private static Decision? WaitIfPaused(NodeView view) =>

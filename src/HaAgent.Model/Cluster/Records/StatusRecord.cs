@@ -17,7 +17,7 @@ public static class StatusRecord
     public const string FinalTimelineField = "haagent_final_timeline";
 
     /// <summary>
-    /// The JSON field for <see cref="ClusterStatus.CleanlyStopped"/>. It is at the top level, so that the next status
+    /// The JSON field for <see cref="ClusterStatus.CleanStop"/>. It is at the top level, so that the next status
     /// of any primary erases it, also one that runs Patroni.
     /// </summary>
     private const string CleanStopField = "haagent_clean_stop";
@@ -46,7 +46,7 @@ public static class StatusRecord
 
         if (problems.ReadObject(key, Validate) is not { } record)
         {
-            return lastGood with { Raw = raw, FinalTimeline = default, CleanlyStopped = default };
+            return lastGood with { Raw = raw, FinalTimeline = default, CleanStop = null };
         }
 
         var flushed = SlotPositionsRecord.ReadPositions(record.GetField("haagent", "flushed"));
@@ -55,7 +55,7 @@ public static class StatusRecord
             Timeline = record.GetTimeline("haagent", "timeline"),
             Flushed = ClusterStatus.Empty.Flushed.SetItems(flushed.Where(member => member.Value.IsKnown)),
             FinalTimeline = record.GetTimeline(FinalTimelineField),
-            CleanlyStopped = record.GetNodeName(CleanStopField),
+            CleanStop = ReadCleanStop(record.GetField(CleanStopField)),
             Paused = ReadPause(record.GetField(PausedField)),
             CurrentSite = record.GetText("current_site"),
             Primary = ReadPrimary(record.GetField("haagent")),
@@ -107,12 +107,12 @@ public static class StatusRecord
     /// <param name="finalTimeline">
     /// The timeline on which the primary stopped at <paramref name="optime"/>. Omitted from the JSON if unknown.
     /// </param>
-    /// <param name="cleanlyStopped">The leader if its primary was shut down cleanly; otherwise none.</param>
+    /// <param name="cleanStop">Null unless the primary was shut down cleanly.</param>
     public static string WithOptime(
         string? stored,
         Lsn optime,
         Timeline finalTimeline = default,
-        NodeName cleanlyStopped = default
+        CleanStop? cleanStop = null
     )
     {
         var old = JsonInput.Parse(stored);
@@ -120,7 +120,9 @@ public static class StatusRecord
         {
             ["optime"] = optime.Value,
             [FinalTimelineField] = finalTimeline.IsKnown ? finalTimeline.Value : null,
-            [CleanStopField] = cleanlyStopped.IsNone ? null : cleanlyStopped.Value,
+            [CleanStopField] = cleanStop is null
+                ? null
+                : new JsonObject { ["leader"] = cleanStop.Leader.Value, ["timeline"] = cleanStop.Timeline.Value },
             ["slots"] = old.CopyField("slots"),
             ["retain_slots"] = old.CopyField("retain_slots"),
             ["current_site"] = old.CopyField("current_site"),
@@ -150,6 +152,9 @@ public static class StatusRecord
 
         return JsonText.Compact(record);
     }
+
+    private static CleanStop? ReadCleanStop(JsonElement stop) =>
+        stop.GetNodeName("leader") is { IsNone: false } name ? new(name, stop.GetTimeline("timeline")) : null;
 
     private static PausedLeader? ReadPause(JsonElement pause) =>
         pause.GetNodeName("leader") is { IsNone: false } name ? new(name, pause.IsTrue("commits_wait")) : null;

@@ -168,7 +168,7 @@ internal static class CleanStopExamples
                     {
                         Optime = new(Checkpoint),
                         FinalTimeline = new(finalTimeline),
-                        CleanlyStopped = new("a"),
+                        CleanStop = new(new("a"), new(finalTimeline)),
                     },
                 }
             );
