@@ -30,8 +30,7 @@ internal static class FailoverLoss
         // A running leader hands over only when the candidate has all WAL.
         var followsLeader = status.IsStreaming && GetStatus(view, cluster.LeaderName) is { InRecovery: false };
         var isDataIntact = candidate != view.Self || Eligibility.CheckData(view) is null;
-        var isSynchronous =
-            SyncElection.IsRequiredStandby(view, candidate) && !view.State.Server.CommitsLocallyByDefault;
+        var isSynchronous = SyncElection.IsRequiredStandby(view, candidate) && !SyncElection.MayCommitLocally(view);
         return followsLeader
             || (isSynchronous && isDataIntact)
             || cluster.IsFinalLsnReachedAt(new(status.Timeline, status.Position));

@@ -25,10 +25,7 @@ internal static class PausedPrimary
         }
 
         // The promotion of a standby that every commit waits for blocks all commits.
-        var commitsLocally =
-            recorded is { CommitsWait: false }
-            || view.State.Server.CommitsLocallyByDefault
-            || view.Sql() is not { HasLocalCommitOverride: false };
+        var commitsLocally = recorded is { CommitsWait: false } || SyncElection.MayCommitLocally(view);
         return commitsLocally || cluster.Sync.Leader != leader || !SyncElection.IsRequiredStandby(view, view.Self);
     }
 }

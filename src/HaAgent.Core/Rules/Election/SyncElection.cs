@@ -46,6 +46,10 @@ internal static class SyncElection
         && view.Cluster?.Sync is { Quorum: 0 } sync
         && sync.Voters.Contains(name.Value, StringComparer.OrdinalIgnoreCase);
 
+    /// <summary>Returns whether the server, a role, a database or a subscription may not wait for standbys.</summary>
+    public static bool MayCommitLocally(NodeView view) =>
+        view.State.Server.CommitsLocallyByDefault || view.Sql() is not { HasLocalCommitOverride: false };
+
     /// <summary>
     /// Returns whether the given members include enough synchronous standbys to elect one of them without the vote of
     /// the current leader.

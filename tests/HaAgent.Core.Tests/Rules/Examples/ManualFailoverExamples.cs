@@ -1,4 +1,5 @@
 using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Requests;
@@ -19,6 +20,17 @@ internal static class ManualFailoverExamples
         Refuses("Another standby has more WAL", Requested()),
         Refuses("The synchronous standby has more WAL", Requested().WithSyncStandbys(quorum: 0, "c")),
         Refuses("/sync lists no standby, and another one has more WAL", Requested().WithSyncStandbys(quorum: 0)),
+        Refuses(
+            "The candidate is the synchronous standby, but a role commits locally",
+            Requested()
+                .WithSyncStandbys(quorum: 0, "b")
+                .With(v =>
+                    v with
+                    {
+                        Postgres = v.Postgres with { Sql = v.Sql()! with { HasLocalCommitOverride = true } },
+                    }
+                )
+        ),
         Refuses("Another standby has more WAL during a pause", Requested().Paused()),
         Refuses(
             "The candidate has the higher LSN, but on an abandoned branch",
