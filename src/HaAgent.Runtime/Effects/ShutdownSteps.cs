@@ -118,9 +118,8 @@ internal sealed class ShutdownSteps(
             reportSlowStop(Now - startedAt, waitsFor);
 
             // Terminating hung WAL senders is safe in a switchover: if no candidate has all WAL, this server restarts
-            // as primary. When the agent is exiting, the lock is released even if the replicas lack WAL, so give the
-            // most advanced replica the full wal_sender_timeout to receive the rest.
-            await postgres.TerminateHungWalSendersAsync(keepLast: stop.ForShutdown, CancellationToken.None);
+            // as primary. An exiting agent sends the rest itself.
+            await postgres.TerminateHungWalSendersAsync(stop.KeepsLastWalSender, CancellationToken.None);
         }
 
         if (await WaitForShutdownCheckpointAsync(Now + FinalCheckTimeout))

@@ -60,4 +60,24 @@ public class CleanStopTests : DataLossTestBase
         leader.AssertDecided("H15");
         leader.AssertDecided("H30");
     }
+
+    [Fact]
+    public async Task ReplaysMissingWal_WhileTheReplicaStillWaitsForItsConnection()
+    {
+        var parameters = new JsonObject { ["wal_receiver_timeout"] = 0, ["wal_sender_timeout"] = 0 };
+        var leader = await StartAsync(
+            TwoNodes with
+            {
+                DcsOverrides = new() { ["postgresql"] = new JsonObject { ["parameters"] = parameters } },
+            }
+        );
+        var replica = GetOtherNode(leader);
+        await using var writer = WriterClient.Start([leader.ConnectionString], WriteInterval);
+        using var sender = SuspendedProcess.SuspendWalSender(leader);
+        await writer.WaitForRowsAsync(writer.AcknowledgedRows.Count + Rows, LongTimeout);
+
+        Assert.Equal(0, await leader.StopAsync(RecoveryTimeout));
+
+        Assert.Same(replica, await AssertLeaderHasAllRowsAsync(writer));
+    }
 }

@@ -50,7 +50,11 @@ internal static class ShutdownRules
             ForShutdown: true,
             IsManualFailover: false,
             DcsVersion.Absent
-        );
+        )
+        {
+            // The agent cannot send WAL to a Patroni member, which also ignores the record of a clean stop.
+            KeepsLastWalSender = view.Cluster?.Members.All(member => member.RunsHaAgent) != true,
+        };
         return new StartJob(job, ReasonId.ShutdownStoppingPrimary)
         {
             NewProcedure = new Switchover(NodeName.None, ForShutdown: true),

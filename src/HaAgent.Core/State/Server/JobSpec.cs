@@ -192,6 +192,9 @@ public closed record JobSpec
         /// <summary>The members that must replay WAL and accept connections; empty to stop unchecked.</summary>
         public ImmutableArray<Member> CheckedCandidates { get; init; } = [];
 
+        /// <summary>Whether the last WAL sender gets all of <c>wal_sender_timeout</c>, even if it seems hung.</summary>
+        public bool KeepsLastWalSender { get; init; }
+
         public override string Label =>
             this switch
             {

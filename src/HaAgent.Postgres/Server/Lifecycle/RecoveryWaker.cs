@@ -53,15 +53,20 @@ internal sealed class RecoveryWaker(ServerContext context, ServerWaiter waiter)
     /// <remarks>
     /// SIGHUP has no other effect. SIGUSR2 would promote PostgreSQL 13 even if no promotion has been requested.
     /// </remarks>
-    public void WakeStartupProcess()
+    public void WakeStartupProcess() => Signal(BackendTitle.IsStartup, PidFd.SigHup);
+
+    /// <summary>Ends the WAL receiver, if there is one, so that the startup process looks into <c>pg_wal</c>.</summary>
+    public void EndWalReceiver() => Signal(BackendTitle.IsWalReceiver, PidFd.SigTerm);
+
+    private void Signal(Func<string, string, bool> hasTitle, int signal)
     {
         var children = context.Postmaster.GetChildren();
-        foreach (var startup in children.Where(child => BackendTitle.IsStartup(child.Title, context.Options.Scope)))
+        foreach (var child in children.Where(child => hasTitle(child.Title, context.Options.Scope)))
         {
-            using var process = PidFd.TryOpen(startup.Pid);
-            if (process is not null && BackendTitle.IsStartup(ProcScan.GetTitle(startup.Pid), context.Options.Scope))
+            using var process = PidFd.TryOpen(child.Pid);
+            if (process is not null && hasTitle(ProcScan.GetTitle(child.Pid), context.Options.Scope))
             {
-                process.Send(PidFd.SigHup);
+                process.Send(signal);
             }
         }
     }

@@ -50,6 +50,8 @@ internal sealed class WalChunkExchange(ServerContext context, ServerMonitor moni
             await context.Disk.RunAsync(() => Append(chunk), DiskTimeout);
             if (chunk.IsLast)
             {
+                // The primary has stopped, but a receiver whose packets are dropped waits for wal_receiver_timeout.
+                waker.EndWalReceiver();
                 await WakeUntilReplayedAsync(chunk.End, cancellationToken);
             }
 
