@@ -67,8 +67,11 @@ internal sealed class DcsRecordEffects(IDcs dcs, ISettingsSource settings, LoopS
     public void DeleteLeader(NodeView view, DcsVersion expected) =>
         StartWrite("leader", () => _writer.DeleteAsync(view, DcsRecord.Leader, expected));
 
-    public void WriteConfig(NodeView view, Decision.WriteConfig write, string json) =>
-        StartWrite("config", () => _writer.WriteAsync(view, DcsRecord.Config, json, write.Version));
+    public void WriteConfig(NodeView view, Decision.WriteConfig write) => StartWrite("config", async () =>
+            // Another member may have registered the new cluster.
+            MayBeNewCluster(view) && !await TryInitializeSettingsAsync(view)
+                ? WriteOutcome.Unknown
+                : await _writer.WriteAsync(view, DcsRecord.Config, settings.DynamicJson, write.Version));
 
     public void ClearFailover(NodeView view, Decision.ClearFailoverRequest clear)
     {
@@ -140,7 +143,7 @@ internal sealed class DcsRecordEffects(IDcs dcs, ISettingsSource settings, LoopS
 
     /// <summary>
     /// Returns whether this node has bootstrapped a cluster that has no dynamic configuration yet, or the DCS has no
-    /// trace of a cluster.
+    /// trace of an earlier leader.
     /// </summary>
     private static bool MayBeNewCluster(NodeView view)
     {
@@ -149,10 +152,10 @@ internal sealed class DcsRecordEffects(IDcs dcs, ISettingsSource settings, LoopS
             return false;
         }
 
-        var isRegistered = cluster.HasValidInitialize || cluster.Config is not null || !cluster.Unreadable.IsEmpty;
+        // The keys of other members show nothing, because the agents of a new cluster may start in any order.
+        var isRegistered = cluster.Config is not null || !cluster.Unreadable.IsEmpty;
         var hasHadLeader = cluster.Status.Raw is not null || cluster.History is not null || cluster.Sync.IsActive;
-        var isInUse =
-            cluster.Leader is not null || cluster.Members.Any(member => member.Name != view.Self && member.IsRunning);
+        var isInUse = view.HasOtherLeader() || view.IsDcsRollbackSuspected();
         return view.State.Procedure is Bootstrap || !(isRegistered || hasHadLeader || isInUse);
     }
 

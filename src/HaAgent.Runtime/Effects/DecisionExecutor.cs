@@ -11,17 +11,11 @@ using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Context;
 using HaAgent.Runtime.Fencing;
-using HaAgent.Runtime.Ports;
 
 namespace HaAgent.Runtime.Effects;
 
 /// <summary>Executes decisions by dispatching each one to its handler.</summary>
-internal sealed class DecisionExecutor(
-    EffectHandlers handlers,
-    FenceEscalation fenceEscalation,
-    ISettingsSource settings,
-    LoopServices loop
-)
+internal sealed class DecisionExecutor(EffectHandlers handlers, FenceEscalation fenceEscalation, LoopServices loop)
 {
     /// <summary>
     /// Starts executing a decision and returns without waiting. The result arrives later as an event that wakes the
@@ -57,7 +51,7 @@ internal sealed class DecisionExecutor(
             Decision.WriteInitializeKey write => () => handlers.Records.WriteInitialize(view, write),
             Decision.DeleteInitializeKey => () => handlers.Records.DeleteInitialize(view),
             Decision.DeleteLeaderKey delete => () => handlers.Records.DeleteLeader(view, delete.Version),
-            Decision.WriteConfig write => () => handlers.Records.WriteConfig(view, write, settings.DynamicJson),
+            Decision.WriteConfig write => () => handlers.Records.WriteConfig(view, write),
             Decision.ClearFailoverRequest clear => () => handlers.Records.ClearFailover(view, clear),
             Decision.ReserveTimeline reserve => () => handlers.Records.ReserveTimeline(view, reserve.Next),
             Decision.SetSwitchoverCandidate set => () => handlers.Records.SetCandidate(view, set.Candidate),

@@ -42,7 +42,7 @@ internal sealed class LoopComponents
         {
             Kills = Services.Kills,
         };
-        var executor = new DecisionExecutor(Handlers, FenceEscalation, dependencies.Settings, Services);
+        var executor = new DecisionExecutor(Handlers, FenceEscalation, Services);
         var publisher = new StatusPublisher(
             dependencies.StatusCache,
             dependencies.Identity,

@@ -61,6 +61,9 @@ public class DefaultModeTests : ClusterTestBase
         );
         node.WriteConfiguration(node.Configuration.WithSetting("postgresql.use_unix_socket", true));
 
+        // The agent of a replica was started first, and has left its key.
+        await Cluster.Dcs.WriteAsync($"/service/{Cluster.Scope}/members/z", """{"state":"running","role":"replica"}""");
+
         node.Start();
 
         Assert.Equal(expected, await ReadStoredModeAsync());
