@@ -104,12 +104,16 @@ internal sealed class UnmanagedSlots
             ? slot.IsSynchronized
             : view.Settings.UseSlots && view.Settings.PermanentSlots.Any(slot.Matches);
 
+    /// <summary>The member key outlasts a restart of the agent.</summary>
+    private static bool WasPublishedAsInUse(NodeView view, SlotReading slot) =>
+        view.Cluster?.FindMember(view.Self)?.SlotsInUse.Any(slot.Matches) == true;
+
     private Usage GetUsage(NodeView view, SlotReading slot)
     {
         // A logical slot is active, and has no position, while it is being created. That is not a consumer.
         var last = _slots.GetValueOrDefault(slot.Name) is { Slot.Position.IsKnown: true } known
             ? known
-            : new(slot, view.At, HadConsumer: false);
+            : new(slot, view.At, HadConsumer: this == None && WasPublishedAsInUse(view, slot));
         if (slot.Position.IsKnown && (slot.Active || slot.Position != last.Slot.Position))
         {
             return new(slot, view.At, HadConsumer: true);

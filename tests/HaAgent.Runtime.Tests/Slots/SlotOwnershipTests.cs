@@ -182,6 +182,25 @@ public class SlotOwnershipTests
             view.State.Housekeeping.UnmanagedSlots.GetLogicalSlotsInUse(view).Select(slot => slot.Name);
     }
 
+    [Fact]
+    public void KeepsLogicalSlotInUse_WhenTheAgentRestarts()
+    {
+        var polled = Logical("polled");
+        PermanentSlot published = new(polled.Name, polled.Database, polled.Plugin);
+        var restarted = Given
+            .Primary()
+            .WithCluster(c =>
+                c with
+                {
+                    Members = c.Members.SetItem(0, c.Members[0] with { SlotsInUse = [published] }),
+                }
+            );
+
+        var view = TrackUse(restarted, 0, polled, Logical("idle"));
+
+        Assert.Equal([published], view.State.Housekeeping.UnmanagedSlots.GetLogicalSlotsInUse(view));
+    }
+
     private static NodeView TrackUse(NodeView view, int seconds, params SlotReading[] slots)
     {
         var at = view.At + TimeSpan.FromSeconds(seconds);

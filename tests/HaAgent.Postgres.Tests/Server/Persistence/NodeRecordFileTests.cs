@@ -27,6 +27,7 @@ public sealed class NodeRecordFileTests
         AbandonedDcs = ulong.MaxValue,
         PreviousDcs = 7,
         KnownMembers = [new(new("b"), "http://10.0.0.2:8008/patroni")],
+        OwnSlots = [new("b"), new("reports", "app", "pgoutput")],
         PredatesRecovery = true,
         Acknowledged = new(new(2), new(0x7_0000_0028)),
         StandbyConfigVersion = new(12),
