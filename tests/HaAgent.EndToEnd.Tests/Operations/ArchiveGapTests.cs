@@ -32,6 +32,12 @@ public class ArchiveGapTests : DoctorTestBase
         await FailOverAsync(primary, standby);
         await standby.QueryAsync("CHECKPOINT");
         Assert.False(File.Exists(GetWalPath(standby, segments[0])), "the checkpoint has not recycled the segment");
+        for (var i = 0; i < 2 * UnarchivedSegments; i++)
+        {
+            // The server writes over the recycled files before the repository is back.
+            await standby.QueryAsync("SELECT pg_logical_emit_message(true, 'p', 'x'), pg_switch_wal(), pg_sleep(0.5)");
+        }
+
         Directory.Move(away, Repository.RootDirectory);
 
         await Eventually.HoldsAsync("the segments are archived", RepairTimeout, () => segments.TrueForAll(IsArchived));

@@ -6,7 +6,6 @@ using HaAgent.Platform.FileSystem;
 using HaAgent.Platform.Linux;
 using HaAgent.Postgres.Server.Monitoring;
 using HaAgent.Postgres.Wal.Files;
-using Microsoft.Win32.SafeHandles;
 
 namespace HaAgent.Postgres.Wal.Archiving;
 
@@ -15,72 +14,30 @@ namespace HaAgent.Postgres.Wal.Archiving;
 /// If the former primary's host is lost, these are the only copies of the WAL that it had not archived. Methods block
 /// on the disk, and throw <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/>.
 /// </remarks>
-internal sealed class InheritedSegments : IDisposable
+internal sealed class InheritedSegments(ServerContext context, ArchiveBacklog backlog, BacklogArchiver archiver)
+    : IDisposable
 {
     private const int MaxOpenFiles = 512;
 
-    /// <summary>An open file keeps its disk space, so an outage of the archive must not keep it open.</summary>
-    private static readonly TimeSpan MaxHoldTime = TimeSpan.FromMinutes(10);
+    private readonly HeldSegments _held = new(backlog.Kept.WalDirectory, context.Clock);
 
-    private readonly ServerContext _context;
-    private readonly ArchiveBacklog _backlog;
-    private readonly BacklogArchiver _archiver;
-    private readonly ITimer _releaseTimer;
-    private readonly Lock _gate = new();
-    private readonly Dictionary<string, SafeFileHandle> _held = [];
-
-    public InheritedSegments(ServerContext context, ArchiveBacklog backlog, BacklogArchiver archiver)
-    {
-        _context = context;
-        _backlog = backlog;
-        _archiver = archiver;
-        var never = Timeout.InfiniteTimeSpan;
-        _releaseTimer = context.Clock.CreateTimer(_ => Release(), null, never, never);
-    }
-
-    private string WalDirectory => _backlog.Kept.WalDirectory;
+    private string WalDirectory => backlog.Kept.WalDirectory;
 
     /// <summary>The server's timeline; unknown unless it runs as a primary.</summary>
     public Timeline PrimaryTimeline =>
-        _context.Readings.Latest is { IsRunning: true, Sql: SqlReading.Answered { InRecovery: false } sql }
+        context.Readings.Latest is { IsRunning: true, Sql: SqlReading.Answered { InRecovery: false } sql }
             ? sql.Timeline
             : Timeline.Unknown;
 
-    /// <summary>Opens the newest segments before a promotion, whose checkpoint recycles them. Does not throw.</summary>
-    /// <remarks>
-    /// A recycled file keeps its content until the server writes that far. The links of <see cref="KeptWalDirectory"/>
-    /// cannot be used here, because a running server could recycle one at the moment at which it is created.
-    /// </remarks>
+    /// <summary>Holds the newest segments before a promotion, whose checkpoint recycles them. Does not throw.</summary>
     public void Hold()
     {
-        lock (_gate)
-        {
-            Release();
-            _releaseTimer.Change(MaxHoldTime, Timeout.InfiniteTimeSpan);
-            var names = OptionalRead.Run(() => _backlog.Kept.ListDone().Where(WalSegment.IsSegmentName).ToList()) ?? [];
-            foreach (var name in names.OrderDescending(StringComparer.Ordinal).Take(MaxOpenFiles))
-            {
-                if (OptionalRead.Run(() => Open(name)) is { } file)
-                {
-                    _held[name] = file;
-                }
-            }
-        }
+        var names = OptionalRead.Run(() => backlog.Kept.ListDone().Where(WalSegment.IsSegmentName).ToList()) ?? [];
+        _held.Hold(names.OrderDescending(StringComparer.Ordinal).Take(MaxOpenFiles));
     }
 
     /// <summary>Closes the files of <see cref="Hold"/>.</summary>
-    public void Release()
-    {
-        lock (_gate)
-        {
-            foreach (var file in _held.Values)
-            {
-                file.Dispose();
-            }
-
-            _held.Clear();
-        }
-    }
+    public void Release() => _held.Release();
 
     /// <summary>
     /// Returns the segments of the primary's history that end after an LSN, and at or before a switch point, oldest
@@ -88,37 +45,34 @@ internal sealed class InheritedSegments : IDisposable
     /// </summary>
     public List<string> List(Lsn after)
     {
-        lock (_gate)
+        if (ReadHistory() is not { } history)
         {
-            if (ReadHistory() is not { } history)
-            {
-                return [];
-            }
-
-            return
-            [
-                .. from name in KeptWalDirectory.ListWalFiles(WalDirectory).Union(_held.Keys)
-                where history.Inherits(name) && history.GetStart(name) + history.Wal.Size > after.Value
-                where !_backlog.Kept.IsReady(name)
-                orderby history.GetStart(name)
-                select name,
-            ];
+            return [];
         }
+
+        return
+        [
+            .. from name in KeptWalDirectory.ListWalFiles(WalDirectory).Union(_held.GetNames())
+            where history.Inherits(name) && history.GetStart(name) + history.Wal.Size > after.Value
+            where !backlog.Kept.IsReady(name)
+            orderby history.GetStart(name)
+            select name,
+        ];
     }
 
     /// <summary>Copies segments to the backlog, as many as fit into half of the free space.</summary>
     /// <param name="names">Segments from <see cref="List"/> that the archive lacks.</param>
     /// <returns>The segments that have been added, or that cannot be added because they are not intact.</returns>
     public Task<List<string>> AddToBacklogAsync(List<string> names, CancellationToken cancellationToken) =>
-        _archiver.SuspendForAsync(() => Task.FromResult(AddToBacklog(names, cancellationToken)), cancellationToken);
+        archiver.SuspendForAsync(() => Task.FromResult(AddToBacklog(names, cancellationToken)), cancellationToken);
 
-    public void Dispose() => _releaseTimer.Dispose();
+    public void Dispose() => _held.Dispose();
 
     private List<string> AddToBacklog(List<string> names, CancellationToken cancellationToken)
     {
         var handled = new List<string>();
         var room = new DriveInfo(WalDirectory).AvailableFreeSpace / 2;
-        var countBefore = _backlog.Refresh().Count;
+        var countBefore = backlog.Refresh().Count;
         foreach (var name in names)
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -127,21 +81,21 @@ internal sealed class InheritedSegments : IDisposable
                 break;
             }
 
-            if (_backlog.Add(name, copy => CopyAndVerify(history, name, copy)))
+            if (backlog.Add(name, copy => CopyAndVerify(history, name, copy)))
             {
                 room -= history.Wal.Size;
             }
             else
             {
-                ArchivingLog.NotIntact(_context.Log, name);
+                ArchivingLog.NotIntact(context.Log, name);
             }
 
             handled.Add(name);
         }
 
-        if (_backlog.Refresh().Count - countBefore is > 0 and var count)
+        if (backlog.Refresh().Count - countBefore is > 0 and var count)
         {
-            ArchivingLog.Kept(_context.Log, count, _backlog.Kept.Root);
+            ArchivingLog.Kept(context.Log, count, backlog.Kept.Root);
         }
 
         return handled;
@@ -152,12 +106,12 @@ internal sealed class InheritedSegments : IDisposable
     {
         const int BufferSize = 1 << 20;
         var start = history.GetStart(name);
-        var mode = AtomicFile.GetDefaultMode(copyPath, _context.DataDirectory);
+        var mode = AtomicFile.GetDefaultMode(copyPath, context.DataDirectory);
         using (var target = UnixFileSystem.CreateFile(copyPath, mode, FileMode.Create))
         {
             for (var offset = 0L; offset < history.Wal.Size; offset += BufferSize)
             {
-                if (Read(name, offset, BufferSize) is not { } bytes)
+                if (_held.Read(name, offset, BufferSize) is not { } bytes)
                 {
                     return false;
                 }
@@ -176,33 +130,20 @@ internal sealed class InheritedSegments : IDisposable
             var offset = lsn % history.Wal.Size;
             return lsn - offset == start
                 ? WalPageReader.Read(copy, (long)offset, length)
-                : Read(history.GetName(lsn - offset), (long)offset, length);
+                : _held.Read(history.GetName(lsn - offset), (long)offset, length);
         }
     }
-
-    private byte[]? Read(string name, long offset, int length)
-    {
-        lock (_gate)
-        {
-            return _held.TryGetValue(name, out var file)
-                ? WalPageReader.Read(file, offset, length)
-                : WalPageReader.Read(Path.Combine(WalDirectory, name), offset, length);
-        }
-    }
-
-    private SafeFileHandle Open(string name) =>
-        File.OpenHandle(Path.Combine(WalDirectory, name), share: FileShare.ReadWrite | FileShare.Delete);
 
     /// <summary>Returns null unless the server is a primary that may archive.</summary>
     private History? ReadHistory()
     {
         var timeline = PrimaryTimeline;
-        if (!timeline.IsKnown || _context.Configuration.IsArchivingSuspended)
+        if (!timeline.IsKnown || context.Configuration.IsArchivingSuspended)
         {
             return null;
         }
 
-        var lines = TimelineHistory.ReadFile(_context.DataDirectory, timeline)?.Lines ?? [];
+        var lines = TimelineHistory.ReadFile(context.DataDirectory, timeline)?.Lines ?? [];
         return WalPageReader.FindLast(WalDirectory, systemIdentifier: null) is { } wal
             ? new(timeline, lines, wal)
             : null;
