@@ -79,12 +79,14 @@ public sealed class NodeRecordFileTests
         var read = reopened.Read()!;
         Assert.Equal(Record.Sync.Voters.ToArray(), read.Sync.Voters.ToArray());
         Assert.Equal(Record.KnownMembers, read.KnownMembers);
+        Assert.Equal(Record.OwnSlots, read.OwnSlots);
         Assert.Equal(Record.LastingState.ToJson(), read.LastingState.ToJson());
         Assert.Equal(
             Record with
             {
                 LastingState = read.LastingState,
                 KnownMembers = read.KnownMembers,
+                OwnSlots = read.OwnSlots,
                 Sync = Record.Sync with { Voters = read.Sync.Voters, Version = DcsVersion.Absent },
             },
             read
