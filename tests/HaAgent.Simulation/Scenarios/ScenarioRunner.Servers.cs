@@ -143,8 +143,8 @@ internal sealed partial class ScenarioRunner
         ("the initialize key is deleted", (runner, _) =>
             runner.Cluster.Etcd.Faults.Delete(SimCluster.Prefix + "initialize")
         ),
-        (@"a failover to (\w+) is written to the DCS", (runner, groups) =>
-            runner.WriteFailoverKey("", runner.GetNode(groups[1].Value).Name)
+        (@"a failover to (\w+)( that allows data loss)? is written to the DCS", (runner, groups) =>
+            runner.WriteFailoverKey("", runner.GetNode(groups[1].Value).Name, allowDataLoss: groups[2].Success)
         ),
     ];
 
@@ -251,9 +251,9 @@ internal sealed partial class ScenarioRunner
     }
 
     /// <summary>Writes the request without validation, as patronictl does when no REST API is reachable.</summary>
-    private void WriteFailoverKey(string leader, string candidate) =>
+    private void WriteFailoverKey(string leader, string candidate, bool allowDataLoss = false) =>
         Cluster.Etcd.Faults.Put(
             SimCluster.Prefix + "failover",
-            FailoverRecord.Write(new(leader), new(candidate), null)
+            FailoverRecord.Write(new(leader), new(candidate), null, allowDataLoss: allowDataLoss)
         );
 }
