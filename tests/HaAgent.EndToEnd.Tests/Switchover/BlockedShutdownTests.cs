@@ -79,7 +79,7 @@ public class BlockedShutdownTests : ClusterTestBase
         Assert.NotEqual("0", await GetMetricAsync(node, "haagent_unarchived_wal_files"));
         Assert.Matches($"{node.Name}: [0-9]+ WAL file", (await Cluster.Ctl.RunAsync(["list"])).ToString());
         var report = (await Cluster.Ctl.RunAsync(["doctor", "--format", "json"])).ToString();
-        Assert.Contains("time as primary are not archived yet", report, StringComparison.Ordinal);
+        Assert.Contains("change of the primary are not archived yet", report, StringComparison.Ordinal);
         Assert.DoesNotContain("archive_off", report, StringComparison.Ordinal);
     }
 }

@@ -53,7 +53,7 @@ internal static class HaAgentMetrics
         );
         metrics.WriteGauge(
             "haagent_unarchived_wal_files",
-            "WAL files from this node's time as primary that the agent has yet to archive.",
+            "WAL files from before the last change of the primary that the agent has yet to archive.",
             status?.Postgres.UnarchivedWalFiles ?? 0
         );
         WriteFaults(metrics, status);
