@@ -29,14 +29,17 @@ public class ResumeTests : DataLossTestBase
             await Cluster.ReadDcsKeyAsync("leader") is null
         );
         var resume = await ctl.RunAsync(["resume", "--wait"]);
-        await replica.KillAgentAsync();
-        replica.Start();
 
         Assert.Equal(1, resume.ExitCode);
         await WaitForListedProblemAsync(replica, $"refusing to become primary: {primary.Name} may not know");
+
+        // A new agent first takes the open connection of the WAL receiver as a sign that the primary runs.
+        await replica.KillAgentAsync();
+        replica.Start();
+        await Eventually.HoldsAsync("the new agent knows of the pause", LongTimeout, async () =>
+            (await ctl.RunAsync(["why"])).Out.Contains("not responded since the pause ended", StringComparison.Ordinal)
+        );
         Assert.False(await BecomesWritableAsync(replica));
-        var why = await ctl.RunAsync(["why"]);
-        Assert.Contains("has not responded since the pause ended", why.Out, StringComparison.Ordinal);
 
         await network.ReconnectAsync(primary.Name);
         await AssertLeaderHasAllRowsAsync(writer);
