@@ -288,7 +288,7 @@ public class SwitchoverCommandTests
         Assert.Equal(1, result.ExitCode);
         Assert.Contains("result unknown, n0 did not respond", result.Error, Ordinal);
         Assert.Null(cluster["failover"]);
-        Assert.Single(leader.Requests);
+        Assert.Single(leader.Requests, request => request.StartsWith("POST", Ordinal));
     }
 
     [Fact]

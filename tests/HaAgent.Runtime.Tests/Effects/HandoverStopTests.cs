@@ -50,18 +50,17 @@ public class HandoverStopTests
         Assert.Equal([StopMode.Fast, StopMode.Immediate], server.Signals);
     }
 
-    /// <summary>
-    /// When the agent shuts down, a replica takes over even if it lacks WAL. The WAL senders must therefore keep
-    /// running, to send as much WAL as possible.
-    /// </summary>
+    /// <summary>An exiting agent sends the missing WAL itself, but a Patroni member needs its WAL sender.</summary>
     [Theory]
-    [InlineData(false, true)]
+    [InlineData(false, false)]
     [InlineData(true, false)]
-    public async Task TerminatesHungWalSenders_OnlyInSwitchover(bool forShutdown, bool terminates)
+    [InlineData(true, true)]
+    public async Task TerminatesHungWalSenders_UnlessLastOneIsKept(bool forShutdown, bool keepsLast)
     {
         var server = new HandoverStopFixture(shutsDownAfter: 35);
-        Assert.IsType<JobResult.ShutDown>(await server.StopAsync(ForSwitchover with { ForShutdown = forShutdown }));
-        Assert.Equal(terminates, server.HasTerminatedWalSenders);
+        var stop = ForSwitchover with { ForShutdown = forShutdown, KeepsLastWalSender = keepsLast };
+        Assert.IsType<JobResult.ShutDown>(await server.StopAsync(stop));
+        Assert.Equal(!keepsLast, server.HasTerminatedWalSenders);
     }
 
     [Fact]
