@@ -1,10 +1,9 @@
 namespace HaAgent.Ctl.Tests.Doubles;
 
 /// <summary>
-/// A clock that always shows the same time, in the UTC-3 time zone. Timers of up to two seconds (poll intervals) fire
-/// immediately. Longer timers (timeouts) take a minute, so that they do not fire on a busy machine.
+/// A clock that always shows the same time, in the UTC-3 time zone. Delays of up to two seconds (poll intervals) end
+/// immediately. Longer delays and all timeouts take a minute, so that they do not fire on a busy machine.
 /// </summary>
-/// <remarks>The poll of the members has a timeout of two seconds, so it needs a <see cref="NoTimeoutClock"/>.</remarks>
 internal sealed class FastPollingClock : TimeProvider
 {
     private static readonly TimeSpan MaxSkippedDelay = TimeSpan.FromSeconds(2);
@@ -15,9 +14,14 @@ internal sealed class FastPollingClock : TimeProvider
     public override DateTimeOffset GetUtcNow() =>
         new DateTimeOffset(2023, 9, 13, 20, 30, 15, TimeSpan.Zero).AddTicks(1234567);
 
-    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-        base.CreateTimer(callback, state, dueTime > TimeSpan.Zero ? Adjust(dueTime) : dueTime, period);
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+    {
+        if (dueTime <= TimeSpan.Zero)
+        {
+            return base.CreateTimer(callback, state, dueTime, period);
+        }
 
-    private static TimeSpan Adjust(TimeSpan dueTime) =>
-        dueTime <= MaxSkippedDelay ? TimeSpan.FromTicks(1) : TimeSpan.FromMinutes(1);
+        var isTimeout = state is CancellationTokenSource || dueTime > MaxSkippedDelay;
+        return base.CreateTimer(callback, state, isTimeout ? TimeSpan.FromMinutes(1) : TimeSpan.FromTicks(1), period);
+    }
 }
