@@ -103,8 +103,10 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Procedur
             return view.Job is null ? null : this;
         }
 
-        // If the server has been started again, by the agent or by hand, there is nothing left to hand over.
-        if (view.IsRunning() && !view.IsExitingForHandover())
+        // If the server has been started again, by the agent or by hand, there is nothing left to hand over. An exiting
+        // agent starts no server, so a failed reading does not outweigh the shutdown that it has observed.
+        var isOnlyPresumedRunning = ForShutdown && view.Postgres.Process is ServerProcess.Unknown;
+        if (view.IsRunning() && !view.IsExitingForHandover() && !isOnlyPresumedRunning)
         {
             return null;
         }

@@ -70,6 +70,12 @@ internal sealed partial class ScenarioRunner
             server.AreFilesUnreadable = true;
             server.IsUnidentifiable = true;
         }),
+        (@"(\w+)'s processes cannot be identified", (runner, groups) =>
+        {
+            var server = runner.GetNode(groups[1].Value).Server.Instance
+                ?? throw new ScenarioException("it is not running");
+            server.IsUnidentifiable = true;
+        }),
         (@"(\w+)'s copy of the logical slot is dropped", (runner, groups) =>
             runner.GetNode(groups[1].Value).Server.Directory.Slots.Remove(ClusterPlan.LogicalSlot)
         ),
