@@ -11,14 +11,16 @@ namespace HaAgent.Configuration.Options;
 public sealed record CommandPolicy
 {
     /// <summary>
-    /// The name of the setting for <see cref="AllowsUnauthenticated"/>. <c>haagentctl</c> looks for this name in an
-    /// error response to recognize that the REST API rejected a command setting, so no other error response may contain
-    /// the name.
+    /// Part of each refusal that is only due to the lack of a password. <c>haagentctl</c> recognizes such a refusal by
+    /// this text, so no other error response may contain it.
     /// </summary>
+    public const string RefusalAdvice = "set restapi.authentication";
+
+    /// <summary>The name of the setting for <see cref="AllowsUnauthenticated"/>.</summary>
     public const string AllowUnauthenticatedKey = "allow_unauthenticated_commands";
 
     /// <summary>
-    /// Whether a REST API without access control accepts command settings from other hosts
+    /// Whether a REST API without access control accepts all changes, including command settings, from any other host
     /// (<c>haagent.allow_unauthenticated_commands</c>).
     /// </summary>
     public bool AllowsUnauthenticated { get; private init; }

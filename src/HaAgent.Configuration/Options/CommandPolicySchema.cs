@@ -23,7 +23,8 @@ public static class CommandPolicySchema
         .Protects(new(IsUnambiguous: true));
 
     /// <summary>
-    /// With <c>true</c>, an unprotected API accepts those settings from any address, as Patroni does.
+    /// With <c>true</c>, an unprotected API accepts all changes, also of those settings, from any other host, as
+    /// Patroni does.
     /// </summary>
     public static readonly Setting<bool> Unauthenticated = Section.Add(
         CommandPolicy.AllowUnauthenticatedKey,

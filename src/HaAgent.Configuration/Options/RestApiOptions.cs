@@ -27,7 +27,7 @@ public sealed record RestApiOptions
 
     /// <summary>
     /// The allowed networks, addresses and host names, as configured. If the list is empty and
-    /// <see cref="AllowlistIncludeMembers"/> is false, every address is allowed.
+    /// <see cref="AllowlistIncludeMembers"/> is false, see <see cref="AdmitsOnlyMembers"/>.
     /// </summary>
     public ImmutableArray<string> Allowlist { get; init; } = [];
     public bool AllowlistIncludeMembers { get; init; }
@@ -38,6 +38,9 @@ public sealed record RestApiOptions
 
     /// <summary>Whether a password, a client certificate or an allowlist restricts access.</summary>
     public bool IsProtected => RequiresCredentials || RestrictsAddresses;
+
+    /// <summary>Whether no setting says who may make changes, so that only the hosts of the members may.</summary>
+    public bool AdmitsOnlyMembers => !IsProtected && Allowlist.IsEmpty && !Commands.AllowsUnauthenticated;
 
     private bool RestrictsAddresses =>
         (AllowlistIncludeMembers || !Allowlist.IsEmpty)

@@ -125,7 +125,7 @@ internal sealed class ClusterRoleChange(CtlContext context, PostgresRole targetR
     /// </remarks>
     private static bool IsRefusalByUnprotectedApi(MemberReply response) =>
         response.Status == 403
-        && response.Text.Contains(CommandPolicy.AllowUnauthenticatedKey, StringComparison.Ordinal);
+        && response.Text.Contains(CommandPolicy.RefusalAdvice, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Polls the DCS and prints the progress. As in <c>patronictl</c>, there is no timeout.</summary>
     private async Task WaitForTargetRoleAsync(Member originalLeader)

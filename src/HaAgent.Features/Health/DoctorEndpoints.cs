@@ -59,8 +59,9 @@ internal sealed class DoctorEndpoints : IRestEndpoints
             .MapPost("/" + DiagnosisReply.Path, DiagnoseAsync)
             .WithMetadata(AccessLevel.Monitoring)
             .DescribeJson("The findings of all checks, run now");
-        routes.MapPost("/" + SupportFile.Path, GetSupportFilesAsync).DescribeJson("The redacted settings and logs");
-        routes.MapPost("/" + SwitchoverBlockers.Path, GetBlockersAsync).DescribeJson("What would delay a switchover");
+        var reads = routes.MapGroup("").WithMetadata(AccessLevel.AnyHost);
+        reads.MapPost("/" + SupportFile.Path, GetSupportFilesAsync).DescribeJson("The redacted settings and logs");
+        reads.MapPost("/" + SwitchoverBlockers.Path, GetBlockersAsync).DescribeJson("What would delay a switchover");
     }
 
     private ValueTask<bool> MayReadFilesAsync(HttpRequest request) =>

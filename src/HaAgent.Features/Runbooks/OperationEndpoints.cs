@@ -39,7 +39,7 @@ internal sealed class OperationEndpoints(
         routes.MapDelete("/backup", AbortBackupAsync).DescribeJson("Abort the backup or the restore test", 404, 409);
         routes
             .MapPost("/approve-operation", ApproveAsync)
-            .WithMetadata(new EndpointInput("{}"))
+            .WithMetadata(AccessLevel.AnyHost, new EndpointInput("{}"))
             .Describe("Let this member discard data for the operation that another response has returned", 200);
         routes
             .MapPost("/operation-output", ReadOutputAsync)
@@ -56,31 +56,31 @@ internal sealed class OperationEndpoints(
             : await WriteAsync(request, cluster, operation);
     }
 
-    private Task<HttpReply> ApproveAsync(HttpRequest request)
+    private async Task<HttpReply> ApproveAsync(HttpRequest request)
     {
-        // If the DCS is trusted, an approval permits only what POST /reinitialize does, under the same access rules.
+        // If the DCS is trusted, another agent sends the approval, which has no effect unless the DCS has the operation.
         if (!service.TrustsDcs)
         {
-            Authorize(request);
+            await AuthorizeAsync(request);
         }
 
         var operation = ReadBody(request, OperationJson.Default.ClusterOperation);
         try
         {
             service.Approve(operation);
-            return Task.FromResult(HttpReply.Text(200, "Approved"));
+            return HttpReply.Text(200, "Approved");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return Task.FromResult(HttpReply.Text(500, $"The approval cannot be saved; check the disk ({e.Message})"));
+            return HttpReply.Text(500, $"The approval cannot be saved; check the disk ({e.Message})");
         }
     }
 
-    private Task<HttpReply> ReadOutputAsync(HttpRequest request)
+    private async Task<HttpReply> ReadOutputAsync(HttpRequest request)
     {
-        Authorize(request);
+        await AuthorizeAsync(request);
         var text = service.Local.ReadOutput(ReadBody(request, OperationJson.Default.StepOutput).Id);
-        return Task.FromResult(HttpReply.Text(text is null ? 404 : 200, text ?? "The output is not on this member"));
+        return HttpReply.Text(text is null ? 404 : 200, text ?? "The output is not on this member");
     }
 
     private Task<HttpReply> AbortRunbookAsync(HttpRequest request) => AbortAsync(request, OperationSlot.Runbook);
@@ -150,14 +150,11 @@ internal sealed class OperationEndpoints(
     }
 
     /// <summary>Operations can delete data, so they need the same access as the settings that run commands.</summary>
-    private static void Authorize(HttpRequest request)
+    private static async Task AuthorizeAsync(HttpRequest request)
     {
-        if (!AccessRules.For(request).GetConfigAccess(request, isAuthorized: true).CanChangeCommands)
+        if (await AccessRules.For(request).FindCommandRefusalAsync(request) is { } refusal)
         {
-            throw new RequestRefusedException(
-                403,
-                "An unprotected API accepts operations only from loopback. Set restapi.authentication"
-            );
+            throw new RequestRefusedException(403, $"An operation can run commands and delete data. {refusal}");
         }
     }
 
@@ -168,7 +165,7 @@ internal sealed class OperationEndpoints(
 
     private async Task<ClusterState> AuthorizeAndReadAsync(HttpRequest request)
     {
-        Authorize(request);
+        await AuthorizeAsync(request);
         return await service.Runners[OperationSlot.Runbook].ReadAsync(request.GetStoppingToken())
             ?? throw new RequestRefusedException(503, "DCS is not accessible");
     }

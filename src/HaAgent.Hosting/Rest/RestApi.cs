@@ -46,7 +46,7 @@ internal sealed class RestApi : IAsyncDisposable
         var loop = ActivatorUtilities.CreateInstance<OperatorRequestDispatcher>(services, clock);
         Clusters = CreateClusterReader(services.GetRequiredService<IDcs>(), statusCache);
         var status = CreateStatusEndpoints(services, statusCache);
-        var failsafe = ActivatorUtilities.CreateInstance<FailsafeEndpoint>(services, clock, statusCache);
+        var failsafe = ActivatorUtilities.CreateInstance<FailsafeEndpoint>(services, Clusters, clock, statusCache);
         _pipeline = new RestPipeline(() => (_options, Access), Clusters, failsafe, clock, _logger);
         Endpoints =
         [
@@ -98,7 +98,7 @@ internal sealed class RestApi : IAsyncDisposable
         try
         {
             api._tls.ApplyOptions(options.Tls);
-            api._access = await AccessRules.LoadAsync(options, api._host.Clock, api._logger, cancellationToken);
+            api._access = await api.LoadAccessRulesAsync(options, cancellationToken);
             api._listener = await api.ListenAsync(options, cancellationToken);
             return api;
         }
@@ -122,7 +122,7 @@ internal sealed class RestApi : IAsyncDisposable
         // Load the access rules before applying the TLS settings, because loading may wait for DNS. In the other order,
         // the API could be unprotected during that wait: client certificates no longer required, and the new password
         // not yet required.
-        var access = await AccessRules.LoadAsync(options, _host.Clock, _logger, cancellationToken);
+        var access = await LoadAccessRulesAsync(options, cancellationToken);
         var effectiveTls = ApplyTls(options.Tls);
         if (effectiveTls != options.Tls)
         {
@@ -137,7 +137,7 @@ internal sealed class RestApi : IAsyncDisposable
                 ListenPort = _options.ListenPort,
                 ConnectAddress = _options.ConnectAddress,
             };
-            access = await AccessRules.LoadAsync(options, _host.Clock, _logger, cancellationToken);
+            access = await LoadAccessRulesAsync(options, cancellationToken);
         }
 
         _access = access;
@@ -185,6 +185,9 @@ internal sealed class RestApi : IAsyncDisposable
 
         _stop.Dispose();
     }
+
+    private Task<AccessRules> LoadAccessRulesAsync(RestApiOptions options, CancellationToken cancellationToken) =>
+        AccessRules.LoadAsync(options, _host.FindCaller, _host.Clock, _logger, cancellationToken);
 
     private RestClusterReader CreateClusterReader(IDcs dcs, StatusResponseCache statusCache)
     {

@@ -1,3 +1,4 @@
+using HaAgent.Hosting.Rest.AccessControl;
 using HaAgent.Hosting.Rest.Http;
 
 namespace HaAgent.Hosting.Rest;
@@ -13,4 +14,7 @@ internal sealed record RestHostOptions(TimeProvider Clock)
 
     /// <inheritdoc cref="HttpServerOptions.ReleaseMemory"/>
     public Action ReleaseMemory { get; init; } = static () => { };
+
+    /// <inheritdoc cref="CallerFinder"/>
+    public CallerFinder FindCaller { get; init; } = CallerLookup.Find;
 }

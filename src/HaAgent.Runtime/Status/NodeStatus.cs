@@ -142,6 +142,9 @@ public sealed record NodeStatus
     /// <summary>The server from which this member should stream; null if there is none.</summary>
     public Upstream? Upstream => View?.GetUpstream();
 
+    /// <inheritdoc cref="NodeRecord.KnownMembers"/>
+    public ImmutableList<KnownMember> KnownMembers => View?.State.Data.Record.KnownMembers ?? [];
+
     /// <summary>
     /// The last replication state that the running server reported. The value is kept while the server does not
     /// respond.

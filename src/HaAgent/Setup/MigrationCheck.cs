@@ -88,7 +88,7 @@ internal sealed class MigrationCheck(
             ),
             (
                 HasPatroniMember && RefusesRemoteCommands(),
-                "restapi: is not protected. Unlike Patroni, HaAgent then refuses changes of commands, pg_hba and standby_cluster from other hosts, and masks secrets in /config. Set restapi.authentication."
+                "restapi: is not protected. Unlike Patroni, HaAgent then refuses changes from hosts that are no members, accepts those of commands, pg_hba and standby_cluster only from its own host, and masks secrets in /config. Set restapi.authentication."
             ),
         ];
 

@@ -8,7 +8,7 @@ namespace HaAgent.Ctl.Tests.Commands;
 /// </summary>
 public class DemoteClusterFallbackTests
 {
-    private const string UnprotectedApiError = "standby_cluster.host ... set haagent.allow_unauthenticated_commands";
+    private const string UnprotectedApiError = "standby_cluster.host ... Set restapi.authentication";
 
     [Fact]
     public async Task WritesToDcs_WhenUnauthenticatedApiRefuses()

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
 using HaAgent.Hosting.Logging;
 using HaAgent.Hosting.Rest;
+using HaAgent.Hosting.Rest.AccessControl;
 using HaAgent.Hosting.Rest.Endpoints;
 using HaAgent.Hosting.Rest.Http;
 using HaAgent.Model.Cluster;
@@ -97,6 +98,12 @@ internal sealed class TestApiServer : IAsyncDisposable
                 new RestHostOptions(clock ?? Clock)
                 {
                     ClientTimeout = clientTimeout ?? HttpServerOptions.DefaultClientTimeout,
+
+                    // A test connects from another address of this host to stand for another host.
+                    FindCaller = (client, server) =>
+                        System.Net.IPAddress.IsLoopback(client.Address)
+                            ? CallerLookup.Find(client, server)
+                            : Caller.Remote,
                 }
             );
         foreach (var group in endpoints?.Invoke(publishedStatus) ?? [])

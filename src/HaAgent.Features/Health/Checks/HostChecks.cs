@@ -22,7 +22,9 @@ internal static class HostChecks
         if (!api.IsProtected)
         {
             yield return FindingCatalog.ApiOpen.Warning(
-                "any client of the REST API can switch over, restart or reconfigure the cluster",
+                api.AdmitsOnlyMembers
+                    ? "any user on the hosts of the members can switch over, restart or reconfigure the cluster"
+                    : "any client of the REST API can switch over, restart or reconfigure the cluster",
                 "Set restapi.authentication, restapi.verify_client or restapi.allowlist, and reload the member.",
                 command: null
             );

@@ -1,6 +1,7 @@
 using HaAgent.Features.Health.Scheduling;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Server;
+using HaAgent.Platform.Linux;
 
 namespace HaAgent.Features.Health.Checks;
 
@@ -12,10 +13,6 @@ namespace HaAgent.Features.Health.Checks;
 /// </remarks>
 internal sealed class UpstreamLinkCheck(TimeProvider clock)
 {
-    // The columns of /proc/net/tcp.
-    private const int RetransmissionsColumn = 6;
-    private const int UnansweredProbesColumn = 8;
-
     public async Task<IEnumerable<Finding>> RunAsync(CheckContext context)
     {
         if (
@@ -42,17 +39,6 @@ internal sealed class UpstreamLinkCheck(TimeProvider clock)
         ];
     }
 
-    /// <remarks>See Documentation/networking/proc_net_tcp.rst in Linux. The state 01 means "established".</remarks>
-    private static bool IsRetransmittingTo(Uri url)
-    {
-        string[] tables = url.HostNameType == UriHostNameType.IPv4 ? ["tcp"] : ["tcp", "tcp6"];
-        var established = $":{url.Port:X4} 01 ";
-        return tables
-            .Select(name => $"/proc/self/net/{name}")
-            .Where(File.Exists)
-            .SelectMany(File.ReadLines)
-            .Where(line => line.Contains(established, StringComparison.Ordinal))
-            .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
-            .Any(fields => fields[RetransmissionsColumn] != "00000000" || fields[UnansweredProbesColumn] != "0");
-    }
+    private static bool IsRetransmittingTo(Uri url) =>
+        TcpSocket.ListConnectedTo(url.Port).Any(socket => socket is { IsEstablished: true, IsRetransmitting: true });
 }

@@ -4,6 +4,7 @@ using System.Text;
 using HaAgent.Configuration.Options;
 using HaAgent.Hosting.Rest.Http;
 using HaAgent.Model.Cluster;
+using HaAgent.Platform.Linux;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace HaAgent.Hosting.Rest.AccessControl;
@@ -24,11 +25,19 @@ internal sealed class AccessRules
     private readonly Allowlist _allowlist;
     private readonly OriginCheck _origins;
     private readonly LoginLimiter _logins;
+    private readonly CallerFinder _findCaller;
     private readonly ILogger _logger;
 
-    private AccessRules(RestApiOptions options, Allowlist allowlist, TimeProvider clock, ILogger logger)
+    private AccessRules(
+        RestApiOptions options,
+        Allowlist allowlist,
+        CallerFinder findCaller,
+        TimeProvider clock,
+        ILogger logger
+    )
     {
         _logins = new LoginLimiter(clock);
+        _findCaller = findCaller;
         _logger = logger;
         _options = options;
         _allowlist = allowlist;
@@ -54,13 +63,14 @@ internal sealed class AccessRules
 
     public static async Task<AccessRules> LoadAsync(
         RestApiOptions options,
+        CallerFinder findCaller,
         TimeProvider clock,
         ILogger logger,
         CancellationToken cancellationToken
     )
     {
         var allowlist = await Allowlist.LoadAsync(options.Allowlist, logger, cancellationToken);
-        return new AccessRules(options, allowlist, clock, logger);
+        return new AccessRules(options, allowlist, findCaller, clock, logger);
     }
 
     /// <summary>Checks whether a state-changing request is allowed.</summary>
@@ -94,14 +104,65 @@ internal sealed class AccessRules
         return refusal;
     }
 
-    /// <summary>Returns the client's permissions for the dynamic configuration.</summary>
-    /// <param name="isAuthorized">Whether <see cref="AuthorizeAsync"/> has allowed the request.</param>
-    public ConfigAccess GetConfigAccess(HttpRequest request, bool isAuthorized) =>
-        new(
-            CanSeeSecrets: RequiresCredentials && isAuthorized,
-            CanChangeCommands: IsProtected || _options.Commands.AllowsUnauthenticated || IsFromLoopback(request),
-            _options.Commands
+    /// <summary>
+    /// Refuses a change from a host that is no member, unless the configuration says who may make changes. Call after
+    /// <see cref="AuthorizeAsync"/>.
+    /// </summary>
+    /// <param name="memberUrls">The URLs that the members have published.</param>
+    /// <returns>The error response; null if the request is allowed.</returns>
+    public async ValueTask<HttpReply?> RefuseStrangerAsync(HttpRequest request, IEnumerable<string?> memberUrls)
+    {
+        if (!_options.AdmitsOnlyMembers)
+        {
+            return null;
+        }
+
+        var address = request.GetAddress();
+        var isMemberHost =
+            IPAddress.IsLoopback(address)
+            || await MemberHosts.AnyAddressAsync(memberUrls, address.Equals, request.GetStoppingToken());
+        if (isMemberHost && !IsForwarded(request))
+        {
+            return null;
+        }
+
+        var client = isMemberHost ? "a proxy" : $"{address}";
+        return HttpReply.Text(
+            403,
+            $"Access is denied: an unprotected API accepts changes only from the hosts of the members, not from {client}. Send the request from there, or set restapi.authentication or restapi.allowlist on each member"
         );
+    }
+
+    /// <summary>
+    /// Checks whether the client may change the settings that run commands, and start operations. Call after
+    /// <see cref="AuthorizeAsync"/>.
+    /// </summary>
+    /// <returns>Why it may not, and what to set; null if it may.</returns>
+    public async ValueTask<string?> FindCommandRefusalAsync(HttpRequest request)
+    {
+        if (RequiresCredentials)
+        {
+            return null;
+        }
+
+        var (client, server) = request.GetSession().Client.Ends;
+        var caller = await BlockingWork.RunAsync(() => _findCaller(client, server));
+        if (caller == Caller.OtherLocalUser)
+        {
+            return "On the agent's host, only root and the agent's user may do that without a password. Use sudo, or set restapi.authentication";
+        }
+
+        // A reverse proxy connects from this host on behalf of other hosts.
+        var isAdministrator = caller == Caller.Administrator && !IsForwarded(request);
+        return isAdministrator || IsProtected || _options.Commands.AllowsUnauthenticated
+            ? null
+            : $"An unprotected API accepts that only from its own host. Set restapi.authentication, restapi.allowlist or haagent.{CommandPolicy.AllowUnauthenticatedKey}";
+    }
+
+    /// <summary>Returns the permissions of a client that only reads or checks the dynamic configuration.</summary>
+    /// <param name="isAuthorized">Whether <see cref="AuthorizeAsync"/> has allowed the request.</param>
+    public ConfigAccess GetConfigAccess(bool isAuthorized) =>
+        new(CanSeeSecrets: RequiresCredentials && isAuthorized, _options.Commands);
 
     /// <summary>
     /// Returns whether the client may read this member's logs and local settings. An unprotected API allows that only
@@ -143,9 +204,9 @@ internal sealed class AccessRules
             return holdsLock ? null : HttpReply.Text(403, "Access is denied: no member has this name");
         }
 
-        // Credentials or an allowlist already identify the leader, even behind NAT. On an unprotected API, any client
-        // can already block a failover by pausing the cluster, so an address check would only lock out a leader behind
-        // NAT. The address is therefore checked only if allowlist_include_members is the sole protection.
+        // Credentials or an allowlist already identify the leader, even behind NAT. An unprotected API must not demote a
+        // leader behind NAT either. The address is therefore checked only if allowlist_include_members is the sole
+        // protection.
         var skipsAddressCheck = !IsProtected || RequiresCredentials || _allowlist.IsConfigured;
         var isAdmitted =
             skipsAddressCheck
@@ -167,13 +228,6 @@ internal sealed class AccessRules
         string?[] urls = [cluster.Failsafe?.GetValueOrDefault(memberName), member?.ApiUrl, member?.ConnUrl];
         return [.. urls.OfType<string>()];
     }
-
-    /// <summary>
-    /// Whether the request comes from a loopback address. Requests with forwarding headers do not count, because a
-    /// local reverse proxy connects from loopback on behalf of other hosts.
-    /// </summary>
-    private static bool IsFromLoopback(HttpRequest request) =>
-        IPAddress.IsLoopback(request.GetAddress()) && !IsForwarded(request);
 
     private static bool IsForwarded(HttpRequest request) =>
         (request.GetHeader("Forwarded") ?? request.GetHeader("X-Forwarded-For") ?? request.GetHeader("X-Real-IP"))

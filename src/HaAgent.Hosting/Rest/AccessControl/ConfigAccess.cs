@@ -10,13 +10,15 @@ namespace HaAgent.Hosting.Rest.AccessControl;
 /// <param name="CanSeeSecrets">
 /// Whether the client has authenticated with a password or a client certificate. False if the API requires neither.
 /// </param>
-/// <param name="CanChangeCommands">
-/// Whether the client may change the settings that can run commands or load code (<see cref="CommandSettings"/>).
-/// <see cref="ConfigAccess.Policy"/> can still forbid the change.
-/// </param>
 /// <param name="Policy">This member's local rules for such settings.</param>
-internal sealed record ConfigAccess(bool CanSeeSecrets, bool CanChangeCommands, CommandPolicy Policy)
+internal sealed record ConfigAccess(bool CanSeeSecrets, CommandPolicy Policy)
 {
+    /// <summary>
+    /// Why the client may not change the settings that can run commands or load code (<see cref="CommandSettings"/>);
+    /// null if it may. <see cref="Policy"/> can still forbid the change.
+    /// </summary>
+    public string? CommandRefusal { get; init; } = "This request cannot change them";
+
     /// <summary>Returns the document as a 200 response, with secrets masked unless the client may see them.</summary>
     public HttpReply CreateResponse(JsonObject document)
     {
@@ -28,7 +30,7 @@ internal sealed record ConfigAccess(bool CanSeeSecrets, bool CanChangeCommands, 
     /// Whether the result of <see cref="AuthorizeChange"/> depends on the document in the DCS. If so, the proposed
     /// document must be written with compare-and-set, so that a concurrent change cannot invalidate the check.
     /// </summary>
-    public bool DependsOnStored(JsonObject proposed) => !CanChangeCommands || SecretMask.ContainsMask(proposed);
+    public bool DependsOnStored(JsonObject proposed) => CommandRefusal is not null || SecretMask.ContainsMask(proposed);
 
     /// <summary>
     /// Replaces masked values in <paramref name="proposed"/> with the stored values, and checks that the change is
@@ -51,20 +53,12 @@ internal sealed record ConfigAccess(bool CanSeeSecrets, bool CanChangeCommands, 
             return HttpReply.Text(403, reason);
         }
 
-        var changed = CanChangeCommands
+        var changed = CommandRefusal is null
             ? ""
             : CommandSetting.FormatPaths(CommandSettings.FindChanged(stored, proposed));
-        if (changed.Length > 0)
-        {
-            return HttpReply.Text(
-                403,
-                $"{changed} can run commands or load code, so an unprotected API accepts a "
-                    + "change only from loopback. Use haagentctl edit-config, or set restapi.authentication, "
-                    + $"restapi.allowlist or haagent.{CommandPolicy.AllowUnauthenticatedKey}"
-            );
-        }
-
-        return null;
+        return changed.Length == 0
+            ? null
+            : HttpReply.Text(403, $"{changed} can run commands or load code. {CommandRefusal}");
     }
 
     /// <summary>

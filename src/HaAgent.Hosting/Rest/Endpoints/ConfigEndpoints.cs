@@ -38,8 +38,9 @@ internal sealed class ConfigEndpoints(
         var actions = routes.MapGroup("").WithMetadata(new EndpointInput("""{"ttl":30,"loop_wait":10}"""));
         actions.MapPatch("/config", PatchAsync).DescribeJson("Change settings; null removes one", 409);
         actions.MapPut("/config", PutAsync).DescribeJson("Replace the dynamic configuration", 502);
-        actions.MapPost("/check-config", Check).Describe("Validate a whole or partial configuration", 200, 422);
-        actions.MapPost("/check-hba", CheckHba).Describe("Find the logins that a pg_hba would lock out", 200, 422);
+        var checks = actions.MapGroup("").WithMetadata(AccessLevel.AnyHost);
+        checks.MapPost("/check-config", Check).Describe("Validate a whole or partial configuration", 200, 422);
+        checks.MapPost("/check-hba", CheckHba).Describe("Find the logins that a pg_hba would lock out", 200, 422);
     }
 
     /// <summary>Any client may read the document, but only one that may change it sees its secrets.</summary>
@@ -59,7 +60,7 @@ internal sealed class ConfigEndpoints(
             return refusal;
         }
 
-        var access = rules.GetConfigAccess(request, isAuthorized: refusal is null);
+        var access = rules.GetConfigAccess(isAuthorized: refusal is null);
         if (await clusters.GetOrReadClusterAsync() is not { } cluster)
         {
             return clusters.DcsUnavailableResponse();
@@ -71,7 +72,7 @@ internal sealed class ConfigEndpoints(
     /// <summary>Merges the patch into the stored document, and writes a change with compare-and-set.</summary>
     private async Task<HttpReply> PatchAsync(HttpRequest request)
     {
-        var (patch, access) = ParseRequest(request);
+        var (patch, access) = await ParseChangeAsync(request);
         var (cluster, deadline) = await clusters.ReadForUpdateAsync(request);
         if (cluster.Config is not { } config || ParseStored(cluster) is not { } merged)
         {
@@ -107,7 +108,7 @@ internal sealed class ConfigEndpoints(
     /// <summary>Replaces the stored document. Uses compare-and-set only if the access check depends on it.</summary>
     private async Task<HttpReply> PutAsync(HttpRequest request)
     {
-        var (proposed, access) = ParseRequest(request);
+        var (proposed, access) = await ParseChangeAsync(request);
         var (cluster, deadline) = await clusters.ReadForUpdateAsync(request);
         var stored = ParseStored(cluster);
         DcsVersion? version = access.DependsOnStored(proposed)
@@ -176,7 +177,13 @@ internal sealed class ConfigEndpoints(
     private static (JsonObject Body, ConfigAccess Access) ParseRequest(HttpRequest request)
     {
         var body = DynamicDocument.Parse(RequestBody.Parse(request)) ?? [];
-        return (body, AccessRules.For(request).GetConfigAccess(request, isAuthorized: true));
+        return (body, AccessRules.For(request).GetConfigAccess(isAuthorized: true));
+    }
+
+    private static async Task<(JsonObject Body, ConfigAccess Access)> ParseChangeAsync(HttpRequest request)
+    {
+        var (body, access) = ParseRequest(request);
+        return (body, access with { CommandRefusal = await AccessRules.For(request).FindCommandRefusalAsync(request) });
     }
 
     private static JsonObject? ParseStored(ClusterState cluster) =>

@@ -18,7 +18,7 @@ namespace HaAgent.Hosting.Rest.Endpoints;
 /// acknowledging the request, this member promises not to take the leader lock for <c>ttl</c> seconds.
 /// </summary>
 internal sealed class FailsafeEndpoint(
-    IDcs dcs,
+    RestClusterReader clusters,
     RequestQueue requests,
     TimeProvider clock,
     StatusResponseCache statusCache
@@ -54,7 +54,7 @@ internal sealed class FailsafeEndpoint(
         }
 
         var access = AccessRules.For(request);
-        if (await access.AuthorizeFailsafeAsync(request, leaderName, GetLastKnownCluster()) is { } denied)
+        if (await access.AuthorizeFailsafeAsync(request, leaderName, clusters.GetLastKnownCluster()) is { } denied)
         {
             return denied;
         }
@@ -77,12 +77,6 @@ internal sealed class FailsafeEndpoint(
 
         return name.GetString() is { Length: > 0 } text && PrintableText.IsName(text) ? text : null;
     }
-
-    /// <summary>
-    /// Returns the last known cluster state, however old, because a DCS outage can last longer than <c>ttl</c>.
-    /// </summary>
-    public ClusterState? GetLastKnownCluster() =>
-        (dcs.Latest as DcsReading.Available)?.Cluster ?? statusCache.Status?.Cluster ?? statusCache.Status?.LastCluster;
 
     private async Task<HttpReply> WaitForLoopAsync(
         PendingRequest pending,

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Core.State.Requests;
+using HaAgent.Hosting.Rest.AccessControl;
 using HaAgent.Hosting.Rest.Http;
 using HaAgent.Hosting.Rest.Parsing;
 using HaAgent.Model.Cluster;
@@ -53,6 +54,7 @@ internal sealed class OperatorEndpoints(
         routes.MapPost("/reload", loop.Reload).Describe("Read the local configuration again", 202);
         routes
             .MapPost("/check-promotion", CheckPromotionAsync)
+            .WithMetadata(AccessLevel.AnyHost)
             .Describe("Whether this standby cluster has every commit of its source", 200, 409, 412);
 
         // Patroni acts on this request only on Windows.

@@ -25,6 +25,34 @@ internal sealed class RestClusterReader(IDcs dcs, StatusResponseCache statusCach
     public ClusterState? GetRecentCluster() =>
         (dcs.Latest as DcsReading.Available)?.Cluster ?? statusCache.Status?.GetRecentCluster(statusCache.Now);
 
+    /// <summary>
+    /// Returns the last known cluster state, however old, because a DCS outage can last longer than <c>ttl</c>.
+    /// </summary>
+    public ClusterState? GetLastKnownCluster() =>
+        (dcs.Latest as DcsReading.Available)?.Cluster ?? statusCache.Status?.Cluster ?? statusCache.Status?.LastCluster;
+
+    /// <summary>
+    /// Returns the URLs of the members, lazily. An operator may work on a host whose agent is stopped, so a member
+    /// without a key counts for as long as the cluster retains its slot.
+    /// </summary>
+    public IEnumerable<string?> GetMemberUrls()
+    {
+        var cluster = GetLastKnownCluster();
+        foreach (var member in cluster?.Members ?? [])
+        {
+            yield return member.ApiUrl;
+            yield return member.ConnUrl;
+        }
+
+        foreach (var known in statusCache.Status?.KnownMembers ?? [])
+        {
+            if (cluster?.Status.RetainSlots.Contains(known.Name.ToSlotName()) != false)
+            {
+                yield return known.ApiUrl;
+            }
+        }
+    }
+
     /// <summary>Reads the DCS. If that is slow or fails, returns <see cref="GetRecentCluster"/>.</summary>
     public async ValueTask<ClusterState?> ReadOrGetRecentAsync()
     {

@@ -144,9 +144,14 @@ internal sealed class RestPipeline(
             return HttpReply.Text(400, "The target or a header has an invalid encoding");
         }
 
-        var isFailsafe = GetLevel(request.HttpContext) == AccessLevel.Failsafe && failsafe.IsEnabled;
-        var cluster = isFailsafe ? failsafe.GetLastKnownCluster() : clusters.GetRecentCluster();
-        return await AccessRules.For(request).AuthorizeAsync(request, cluster, isFailsafe);
+        var level = GetLevel(request.HttpContext);
+        var isFailsafe = level == AccessLevel.Failsafe && failsafe.IsEnabled;
+        var cluster = isFailsafe ? clusters.GetLastKnownCluster() : clusters.GetRecentCluster();
+        var rules = AccessRules.For(request);
+        var refusal = await rules.AuthorizeAsync(request, cluster, isFailsafe);
+        return refusal is null && level == AccessLevel.Operator
+            ? await rules.RefuseStrangerAsync(request, clusters.GetMemberUrls())
+            : refusal;
     }
 
     /// <summary>Reads the whole body, so that a request with broken framing is never executed.</summary>

@@ -1,3 +1,4 @@
+using HaAgent.Hosting.Rest.AccessControl;
 using HaAgent.Hosting.Rest.Http;
 using HaAgent.Hosting.Rest.Parsing;
 using HaAgent.Hosting.Rest.WalTransfer;
@@ -12,7 +13,10 @@ namespace HaAgent.Hosting.Rest.Endpoints;
 internal sealed class WalEndpoint(IDcs dcs, IServerWal postgres) : IRestEndpoints
 {
     public void Map(IEndpointRouteBuilder routes) =>
-        routes.MapPost("/wal", HandleAsync).Describe("Receive encrypted WAL from the leader", 200, 409);
+        routes
+            .MapPost("/wal", HandleAsync)
+            .WithMetadata(AccessLevel.AnyHost)
+            .Describe("Receive encrypted WAL from the leader", 200, 409);
 
     private async Task<HttpReply> HandleAsync(HttpRequest request)
     {

@@ -69,6 +69,7 @@ internal sealed class ClientConnection : ConnectionContext
         _options = options;
         ConnectionClosed = _aborted.Token;
         RemoteEndPoint = socket.RemoteEndPoint;
+        LocalEndPoint = socket.LocalEndPoint;
         Address = GetClientAddress(socket);
         ConnectionId = Address.ToString();
         Stream = new DelegateStream(ReadAsync, WriteAsync);
@@ -92,6 +93,9 @@ internal sealed class ClientConnection : ConnectionContext
 
     /// <inheritdoc cref="GetClientAddress"/>
     public IPAddress Address { get; }
+
+    /// <summary>The endpoints of the client and of this server, which an accepted socket always has.</summary>
+    public (IPEndPoint Client, IPEndPoint Server) Ends => ((IPEndPoint)RemoteEndPoint!, (IPEndPoint)LocalEndPoint!);
 
     public Stream Stream { get; }
 

@@ -1,3 +1,4 @@
+using HaAgent.Model.Cluster;
 using HaAgent.Shared.Agents;
 
 namespace HaAgent.Hosting.Tests.Rest.AccessControl;
@@ -152,11 +153,16 @@ public class CommandSettingsTests
         Assert.Equal(200, (await api.SendBodyAsync("PATCH", "/config", Removal, SecuredApi.PasswordHeader)).Code);
     }
 
+    /// <summary>Starts an API that the test calls from the host of another member.</summary>
     private static async Task<TestApiServer> StartAsync(string restapi = "", string otherSections = "")
     {
         var source = SecuredApi.GetExternalAddress();
         var api = await SecuredApi.StartAsync(restapi, otherSections);
         api.Source = source;
+        api.Dcs.Cluster = api.Dcs.Cluster with
+        {
+            Members = [new Member { Name = NodeStatusBuilder.Other, ApiUrl = $"http://{source}:8008/patroni" }],
+        };
         api.Dcs.SetConfig(Stored);
         return api;
     }
