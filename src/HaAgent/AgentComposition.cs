@@ -175,7 +175,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             ServiceDescriber.Describe(_publishedStatus.Latest, _identity, Instant.Now(Clock))
         );
 
-        _peers = new HttpPeerClient(Clock, log, options.Ctl);
+        _peers = new HttpPeerClient(Clock, log, options.Ctl) { FindTlsKey = FindTlsKey };
         _scripts = new OperatorScripts(Clock, log.CreateLogger("HaAgent.Scripts"));
         _events = CreateEventRecorder();
         _inPlaceRestart = new InPlaceRestart(options.Local, _logger);
@@ -212,7 +212,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             new RestHostOptions(BoottimeTimeProvider.Instance) { ReleaseMemory = ProcessResources.ReleaseMemory }
         );
         services.AddSingleton<IRestEndpoints, EventEndpoints>();
-        services.AddSingleton(provider => new RestService(provider, _options.Rest, _settings.SetApiUrl));
+        services.AddSingleton(provider => new RestService(provider, _options.Rest, _settings.SetApi));
 
         foreach (var feature in AgentFeatures.All)
         {
@@ -390,6 +390,19 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             WalKey = WalCipher.ForThisProcess.PublicKey,
             Site = MemberSchema.Site.Read(_options.Local.Root),
         };
+
+    /// <remarks>A member that publishes no key any longer has returned to Patroni or to an earlier release.</remarks>
+    private string? FindTlsKey(NodeName name)
+    {
+        var status = _publishedStatus.Latest;
+        if ((status?.Cluster ?? status?.LastCluster)?.FindMember(name) is { IsUnreadable: false } member)
+        {
+            return member.TlsKey;
+        }
+
+        var known = status?.View is null ? _nodeRecord.Read()?.KnownMembers : status.KnownMembers;
+        return known?.Find(other => other.Name == name)?.TlsKey;
+    }
 
     private TimeSpan GetLeaseGuarantee() => _publishedStatus.Latest?.LeaseTiming.Ttl ?? _settings.Current.Ttl;
 

@@ -17,11 +17,11 @@ public static class MemberTls
     /// setting also disables chain verification, unless a client certificate is configured.
     /// </summary>
     /// <exception cref="ConfigurationException">A certificate or key file is unusable.</exception>
-    public static SslClientAuthenticationOptions CreateForCtl(CtlOptions settings)
-    {
-        var verifiesChain = !settings.Insecure || settings.CertificateFile is not null;
-        return Create(settings, verifiesChain, checksHostName: !settings.Insecure);
-    }
+    public static SslClientAuthenticationOptions CreateForCtl(CtlOptions settings) =>
+        Create(settings, DoesCtlVerify(settings), checksHostName: !settings.Insecure);
+
+    /// <summary>Returns whether <c>haagentctl</c> verifies the chains of the members' certificates.</summary>
+    public static bool DoesCtlVerify(CtlOptions settings) => !settings.Insecure || settings.CertificateFile is not null;
 
     /// <summary>
     /// Creates the options for an agent. The chain is verified if a client certificate is configured, or if a CA is

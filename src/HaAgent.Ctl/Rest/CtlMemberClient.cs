@@ -39,7 +39,7 @@ internal sealed class CtlMemberClient : MemberClient
     {
         _settings = settings;
         _cancellation = cancellationToken;
-        UseTls(MemberTls.CreateForCtl(settings));
+        UseTls(MemberTls.CreateForCtl(settings), MemberTls.DoesCtlVerify(settings));
         var retry = new RetryStrategyOptions
         {
             // A rejected certificate would only be rejected again.
@@ -92,7 +92,7 @@ internal sealed class CtlMemberClient : MemberClient
         var version = CredentialFiles.Shared.Version;
         if (Interlocked.Exchange(ref _credentialsVersion, version) != version)
         {
-            UseTls(MemberTls.CreateForCtl(_settings));
+            UseTls(MemberTls.CreateForCtl(_settings), MemberTls.DoesCtlVerify(_settings));
         }
 
         await HostResolver.Shared.PrepareAsync(url, token);

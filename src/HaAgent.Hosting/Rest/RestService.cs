@@ -8,10 +8,10 @@ namespace HaAgent.Hosting.Rest;
 /// Manages the lifetime of the REST API. If PostgreSQL is already running, the HA loop does not wait for the API to
 /// start, so a reload can change the API's settings before the API has started.
 /// </summary>
-/// <param name="publishApiUrl">
-/// Called with this node's API URL, to publish to the other members, whenever that URL may have changed.
+/// <param name="publish">
+/// Called with this node's API URL and the fingerprint of its TLS key, whenever they may have changed.
 /// </param>
-internal sealed class RestService(IServiceProvider services, RestApiOptions options, Action<string> publishApiUrl)
+internal sealed class RestService(IServiceProvider services, RestApiOptions options, Action<string, string?> publish)
     : IAsyncDisposable
 {
     private static readonly TimeSpan ListenRetryInterval = TimeSpan.FromSeconds(5);
@@ -40,7 +40,7 @@ internal sealed class RestService(IServiceProvider services, RestApiOptions opti
         try
         {
             _api ??= await RestApi.StartAsync(services, _options, cancellationToken);
-            publishApiUrl(_api.ApiUrl);
+            Publish(_api);
             _started.TrySetResult(_api);
         }
         finally
@@ -88,7 +88,7 @@ internal sealed class RestService(IServiceProvider services, RestApiOptions opti
             if (_api is { } api)
             {
                 await api.ApplyAsync(options, cancellationToken);
-                publishApiUrl(api.ApiUrl);
+                Publish(api);
                 if (api.HasPendingMove)
                 {
                     _moveTask ??= RetryMoveAsync(api, _disposing.Token);
@@ -115,6 +115,8 @@ internal sealed class RestService(IServiceProvider services, RestApiOptions opti
         _disposing.Dispose();
     }
 
+    private void Publish(RestApi api) => publish(api.ApiUrl, api.Tls.Current?.Key);
+
     /// <summary>Retries until the API listens on the configured address, which a later reload may change.</summary>
     private async Task RetryMoveAsync(RestApi api, CancellationToken cancellationToken)
     {
@@ -130,7 +132,7 @@ internal sealed class RestService(IServiceProvider services, RestApiOptions opti
                 if (!api.HasPendingMove)
                 {
                     _moveTask = null;
-                    publishApiUrl(api.ApiUrl);
+                    Publish(api);
                     return;
                 }
             }

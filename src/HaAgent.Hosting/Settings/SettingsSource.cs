@@ -64,6 +64,7 @@ internal sealed class SettingsSource : ISettingsSource
     private Task _initializing = Task.CompletedTask;
     private volatile HaSettings _current;
     private string? _apiUrl;
+    private string? _apiTlsKey;
     private bool _pushesLeaderToHaProxy;
 
     /// <exception cref="ConfigurationException">
@@ -250,13 +251,14 @@ internal sealed class SettingsSource : ISettingsSource
         return result;
     }
 
-    /// <summary>Sets the URL at which the other members reach this member's REST API.</summary>
-    public void SetApiUrl(string apiUrl)
+    /// <summary>Sets the URL at which the other members reach this member's REST API, and its TLS key.</summary>
+    public void SetApi(string apiUrl, string? tlsKey)
     {
         lock (_lock)
         {
             _apiUrl = apiUrl;
-            _current = _current with { ApiUrl = apiUrl };
+            _apiTlsKey = tlsKey;
+            _current = _current with { ApiUrl = apiUrl, ApiTlsKey = tlsKey };
         }
 
         Changed?.Invoke();
@@ -393,6 +395,7 @@ internal sealed class SettingsSource : ISettingsSource
             ReloadCount = _reloadCount,
             HasUnpublishedSetting = _isSuspensionUnpublished,
             ApiUrl = _apiUrl,
+            ApiTlsKey = _apiTlsKey,
             PushesLeaderToHaProxy = _pushesLeaderToHaProxy,
             Platform = _platform,
         };

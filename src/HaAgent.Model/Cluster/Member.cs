@@ -98,6 +98,12 @@ public sealed record Member
     public string? WalKey { get; init; }
 
     /// <summary>
+    /// The SHA-256 fingerprint of the public key of the member's REST API, in hexadecimal (<c>haagent.tls_key</c>).
+    /// Empty while that API does not listen. Null if it uses no TLS, or if the member, like Patroni, publishes none.
+    /// </summary>
+    public string? TlsKey { get; init; }
+
+    /// <summary>
     /// The PID of the checkpointer of a primary that uses synchronous replication (<c>haagent.checkpointer_pid</c>);
     /// otherwise null. A new value shows that the server has dropped its replication connections.
     /// </summary>

@@ -6,7 +6,8 @@ using HaAgent.Model.Values;
 namespace HaAgent.Model.Server;
 
 /// <summary>The address of a member's REST API, which a node remembers after the member's key has expired.</summary>
-public sealed record KnownMember(NodeName Name, string ApiUrl)
+/// <param name="TlsKey">See <see cref="Member.TlsKey"/>.</param>
+public sealed record KnownMember(NodeName Name, string ApiUrl, string? TlsKey = null)
 {
     /// <summary>Limits the list in a cluster whose members keep getting new names.</summary>
     private const int MaxAbsent = 16;
@@ -16,7 +17,9 @@ public sealed record KnownMember(NodeName Name, string ApiUrl)
     public static ImmutableList<KnownMember> Update(ImmutableList<KnownMember> known, ClusterState cluster)
     {
         var present = cluster
-            .Members.Select(member => member.ApiUrl is { } url ? new KnownMember(member.Name, url) : null)
+            .Members.Select(member =>
+                member.ApiUrl is { } url ? new KnownMember(member.Name, url, member.TlsKey) : null
+            )
             .OfType<KnownMember>();
         var absent = known.Where(member => cluster.FindMember(member.Name) is null && !member.IsForgottenIn(cluster));
         var updated = present.Concat(absent.Take(MaxAbsent));

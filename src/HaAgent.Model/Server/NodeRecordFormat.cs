@@ -151,10 +151,19 @@ public static class NodeRecordFormat
         root.GetText("dcs_voters") is { } ids ? new(ids, root.GetProperty("dcs_term").GetInt64()) : null;
 
     private static JsonObject FormatMember(KnownMember member) =>
-        new() { ["name"] = member.Name.Value, ["api_url"] = member.ApiUrl };
+        new JsonObject
+        {
+            ["name"] = member.Name.Value,
+            ["api_url"] = member.ApiUrl,
+            ["tls_key"] = member.TlsKey,
+        }.WithoutNulls();
 
     private static KnownMember ParseMember(JsonElement value) =>
-        new(new(ParseString(value.GetProperty("name"))), ParseString(value.GetProperty("api_url")));
+        new(
+            new(ParseString(value.GetProperty("name"))),
+            ParseString(value.GetProperty("api_url")),
+            value.GetText("tls_key")
+        );
 
     private static Upstream? ParseUpstream(JsonElement value)
     {

@@ -137,6 +137,9 @@ public sealed record HaSettings
     /// <summary>This member's REST API URL if a reload changed it; otherwise null.</summary>
     public string? ApiUrl { get; init; }
 
+    /// <summary>The fingerprint of the key with which this member's REST API listens; null if there is none.</summary>
+    public string? ApiTlsKey { get; init; }
+
     /// <summary>Whether the agent pushes the leader's state to the runtime API of HAProxy.</summary>
     public bool PushesLeaderToHaProxy { get; init; }
 

@@ -5,7 +5,6 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Diagnosis;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
-using HaAgent.Platform.Network;
 
 namespace HaAgent.Platform.Http;
 
@@ -23,7 +22,7 @@ public abstract class MemberClient(TimeProvider clock, TimeSpan connectTimeout, 
     /// </summary>
     public static readonly TimeSpan ConnectionLifetime = TimeSpan.FromMinutes(5);
 
-    private volatile HttpClient? _http;
+    private volatile MemberConnections? _connections;
 
     /// <summary>Sends a request. Network errors and timeouts are returned, not thrown.</summary>
     /// <exception cref="OperationCanceledException"><paramref name="cancellationToken"/> was canceled.</exception>
@@ -34,7 +33,8 @@ public abstract class MemberClient(TimeProvider clock, TimeSpan connectTimeout, 
             && api.Scheme is "http" or "https"
         )
         {
-            return SendAsync(request.Path is null ? api : new Uri(api, "/" + request.Path), request, cancellationToken);
+            var url = request.Path is null ? api : new Uri(api, "/" + request.Path);
+            return SendAsync(url, request with { PinnedKey = member.TlsKey }, cancellationToken);
         }
 
         var problem = member.ApiUrl is null
@@ -57,7 +57,7 @@ public abstract class MemberClient(TimeProvider clock, TimeSpan connectTimeout, 
 
     public void Dispose()
     {
-        _http?.Dispose();
+        _connections?.Dispose();
         GC.SuppressFinalize(this);
     }
 
@@ -66,27 +66,12 @@ public abstract class MemberClient(TimeProvider clock, TimeSpan connectTimeout, 
 
     /// <summary>Sets the certificates for later requests. It must be called before the first request.</summary>
     /// <remarks>
-    /// The replaced HTTP client is not disposed, because disposal could abort a request during an election. Its idle
-    /// connections close by themselves.
+    /// The replaced connections are not disposed, because disposal could abort a request during an election. They close
+    /// by themselves when they are idle.
     /// </remarks>
-    protected void UseTls(SslClientAuthenticationOptions tls)
-    {
-        var handler = new SocketsHttpHandler
-        {
-            UseProxy = false, // A proxy from the environment is meant for external traffic.
-            UseCookies = false,
-            AllowAutoRedirect = false,
-            ActivityHeadersPropagator = null,
-            ConnectTimeout = connectTimeout,
-            // Shorter than the keep-alive timeout of the other member's REST API, so that this side closes an idle
-            // connection first.
-            PooledConnectionIdleTimeout = TimeSpan.FromSeconds(60),
-            PooledConnectionLifetime = ConnectionLifetime,
-            MaxConnectionsPerServer = 4,
-            ConnectCallback = (context, cancellationToken) => ConnectAsync(context, tls, cancellationToken),
-        };
-        _http = new(handler) { Timeout = Timeout.InfiniteTimeSpan, MaxResponseContentBufferSize = maxResponseBytes };
-    }
+    /// <param name="verifiesChain">Whether a CA vouches for the members. If none does, their keys are pinned.</param>
+    protected void UseTls(SslClientAuthenticationOptions tls, bool verifiesChain) =>
+        _connections = new(tls, pinsKeys: !verifiesChain, connectTimeout, maxResponseBytes);
 
     /// <summary>Enforces the timeout of a request, and classifies its failure.</summary>
     protected virtual async Task<MemberReply> SendAsync(Uri url, MemberRequest request, CancellationToken token)
@@ -107,7 +92,10 @@ public abstract class MemberClient(TimeProvider clock, TimeSpan connectTimeout, 
         catch (Exception e) when (e is HttpRequestException or SocketException or IOException)
         {
             var (failure, text) = Classify(e);
-            return new(Status: null, text, failure, IsConnectFailure(e));
+            return new(Status: null, text, failure, IsConnectFailure(e))
+            {
+                UnpinnedKey = PeerTlsException.Find(e)?.UnpinnedKey,
+            };
         }
     }
 
@@ -120,10 +108,11 @@ public abstract class MemberClient(TimeProvider clock, TimeSpan connectTimeout, 
     {
         using var message = new HttpRequestMessage(request.Method, url);
         message.Content = CreateContent(request);
+        var credential = request.Credential ?? ("Authorization", GetAuthorization(request.Method, url));
         (string Name, string? Value)[] headers =
         [
             ("User-Agent", userAgent),
-            ("Authorization", GetAuthorization(request.Method, url)),
+            credential,
             (RequestOrigin.OperatorHeader, Uri.EscapeDataString(request.Origin?.Operator ?? "")),
             (RequestOrigin.ReasonHeader, Uri.EscapeDataString(request.Origin?.Reason ?? "")),
         ];
@@ -132,7 +121,9 @@ public abstract class MemberClient(TimeProvider clock, TimeSpan connectTimeout, 
             message.Headers.TryAddWithoutValidation(name, value);
         }
 
-        using var response = await _http!.SendAsync(message, token).ConfigureAwait(false); // Set by UseTls.
+        // A read needs no pin, so that an outdated one never hides a member from an election.
+        var http = _connections!.GetClient(credential.Value is null ? null : request.PinnedKey); // Set by UseTls.
+        using var response = await http.SendAsync(message, token).ConfigureAwait(false);
 
         // ReadAsStringAsync would throw if the response named an unknown character set.
         var body = await response.Content.ReadAsByteArrayAsync(token).ConfigureAwait(false);
@@ -184,23 +175,5 @@ public abstract class MemberClient(TimeProvider clock, TimeSpan connectTimeout, 
         }
 
         return (MemberFailure.Other, $"{exception.Message} {cause.Message}");
-    }
-
-    /// <summary>
-    /// Opens a connection, including the TLS handshake. The handshake is not left to <see cref="HttpClient"/>, whose
-    /// exceptions do not distinguish a member that rejects the client certificate from one that is down.
-    /// </summary>
-    private async ValueTask<Stream> ConnectAsync(
-        SocketsHttpConnectionContext context,
-        SslClientAuthenticationOptions tls,
-        CancellationToken cancellationToken
-    )
-    {
-        var plain = await new TcpConnector(connectTimeout)
-            .ConnectAsync(context.DnsEndPoint, cancellationToken)
-            .ConfigureAwait(false);
-        return context.InitialRequestMessage.RequestUri is { Scheme: "https" } url
-            ? await MemberTlsStream.OpenAsync(plain, url.IdnHost, tls, cancellationToken).ConfigureAwait(false)
-            : plain;
     }
 }

@@ -19,6 +19,9 @@ public sealed record MemberReply(int? Status, string Text, MemberFailure? Failur
     /// <summary>The text after the status code; null if there is none.</summary>
     public string? ReasonPhrase { get; init; }
 
+    /// <inheritdoc cref="PeerTlsException.UnpinnedKey"/>
+    public string? UnpinnedKey { get; init; }
+
     /// <summary>Describes an unexpected outcome in the form of <c>patronictl</c>.</summary>
     public string Describe() => Status is null ? Text : $"status code={Status}, ({Text})";
 }

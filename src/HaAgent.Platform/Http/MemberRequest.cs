@@ -1,3 +1,4 @@
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Platform.Http;
@@ -13,6 +14,12 @@ public sealed record MemberRequest(HttpMethod Method, string? Path, TimeSpan Tim
 
     /// <summary>The operator and the reason, for the event journal.</summary>
     public RequestOrigin? Origin { get; init; }
+
+    /// <summary>A header that authenticates the request instead of the password.</summary>
+    public (string Name, string? Value)? Credential { get; init; }
+
+    /// <summary>The member's <see cref="Member.TlsKey"/>.</summary>
+    internal string? PinnedKey { get; init; }
 
     /// <summary>Whether no client may retry the request, so that a member that is down delays no report.</summary>
     public bool FailsFast { get; init; }

@@ -3,8 +3,11 @@ using System.Security.Cryptography.X509Certificates;
 namespace HaAgent.Platform.Http;
 
 /// <summary>Another member is reachable, but the TLS connection to it failed. The message gives the reason.</summary>
-public sealed class PeerTlsException(string message, Exception inner) : IOException(message, inner)
+public sealed class PeerTlsException(string message, Exception? inner) : IOException(message, inner)
 {
+    /// <summary>The fingerprint of the server's key, if the only fault is that another key is pinned.</summary>
+    public string? UnpinnedKey { get; init; }
+
     /// <summary>
     /// Returns the first <see cref="PeerTlsException"/> among an exception and its inner exceptions; null if there is
     /// none.

@@ -56,10 +56,14 @@ internal static partial class MemberRecordTask
     public static string BuildJson(NodeView view, NodeIdentity identity)
     {
         var state = PublishedState.GetState(view);
+        var apiUrl = view.Settings.ApiUrl ?? identity.ApiUrl;
         var fields = new MemberRecordFields
         {
             ConnUrl = view.Postgres.ConnUrl ?? identity.ConnUrl,
-            ApiUrl = view.Settings.ApiUrl ?? identity.ApiUrl,
+            ApiUrl = apiUrl,
+
+            // Without any value, the other members would send the password to whatever has taken the API's port.
+            TlsKey = apiUrl.StartsWith("https:", StringComparison.Ordinal) ? view.Settings.ApiTlsKey ?? "" : null,
             ProxyUrl = view.Postgres.ProxyUrl,
             Site = identity.Site,
             WalKey = identity.WalKey,

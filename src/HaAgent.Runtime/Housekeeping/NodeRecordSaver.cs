@@ -61,13 +61,14 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
 
     /// <summary>
     /// Returns whether the changed record must be saved at once. Every change is urgent, with two exceptions. While the
-    /// server runs, WAL and DCS positions and the known members can wait for the next periodic save. After a failed
-    /// save, no change is urgent, so that retries are rate-limited.
+    /// server runs, WAL and DCS positions and the known members, except for their TLS keys, can wait for the next
+    /// periodic save. After a failed save, no change is urgent, so that retries are rate-limited.
     /// </summary>
     private bool IsUrgent(NodeView view, NodeRecord record) =>
         _lastError.Length == 0
         && (
             !view.IsRunning()
+            || !GetTlsKeys(record).SequenceEqual(GetTlsKeys(_saved))
             || record with
             {
                 HighestPosition = _saved.HighestPosition,
@@ -76,6 +77,9 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
                 KnownMembers = _saved.KnownMembers,
             } != _saved
         );
+
+    private static IEnumerable<string> GetTlsKeys(NodeRecord record) =>
+        record.KnownMembers.Select(member => member.TlsKey).OfType<string>();
 
     private async Task SaveAsync(NodeRecord record)
     {

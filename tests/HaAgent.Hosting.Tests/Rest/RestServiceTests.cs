@@ -49,5 +49,5 @@ public sealed class RestServiceTests : IDisposable
     }
 
     private RestService CreateService(RestApiOptions options) =>
-        new(TestApiServer.CreateDependencies(_log), options, _published.Add);
+        new(TestApiServer.CreateDependencies(_log), options, (url, _) => _published.Add(url));
 }

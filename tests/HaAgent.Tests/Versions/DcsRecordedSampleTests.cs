@@ -332,6 +332,7 @@ public sealed class DcsRecordedSampleTests
             Slots = member.Slots,
             SlotsInUse = member.SlotsInUse,
             WalKey = member.WalKey,
+            TlsKey = member.TlsKey,
             CheckpointerPid = (int?)member.CheckpointerPid,
             ReportsDcsRollback = member.ReportsDcsRollback,
             RememberedTimeline = member.RememberedTimeline,

@@ -27,6 +27,7 @@ internal sealed class AccessRules
     private readonly LoginLimiter _logins;
     private readonly CallerFinder _findCaller;
     private readonly ILogger _logger;
+    private volatile KeyProof? _keyProof;
 
     private AccessRules(
         RestApiOptions options,
@@ -94,11 +95,11 @@ internal sealed class AccessRules
             return HttpReply.Text(403, "Access is denied");
         }
 
-        var refusal = CheckCredentials(request);
+        var refusal = CheckCredentials(request, isFailsafe);
         if (refusal == TooManyFailures && isFailsafe && await IsFromMemberHostAsync(request, cluster))
         {
             // Another process on the leader's host must not be able to lock the leader out, so it is only slowed down.
-            return HasPassword(request) ? null : TooManyFailures with { Delay = LoginLimiter.Interval };
+            return VerifyLogin(request, isFailsafe) ? null : TooManyFailures with { Delay = LoginLimiter.Interval };
         }
 
         return refusal;
@@ -236,7 +237,7 @@ internal sealed class AccessRules
     private bool RequiresAddressCheck(bool includeMembers) =>
         _allowlist.IsConfigured || (_options.AllowlistIncludeMembers && includeMembers);
 
-    private HttpReply? CheckCredentials(HttpRequest request)
+    private HttpReply? CheckCredentials(HttpRequest request, bool isFailsafe)
     {
         // The three error messages are Patroni's.
         if (request.GetSession().LacksCertificate)
@@ -249,13 +250,13 @@ internal sealed class AccessRules
             return null;
         }
 
-        if (request.Headers.Authorization.FirstOrDefault() is null)
+        if (request.Headers.Authorization.FirstOrDefault() is null && !HasKeyProof(request, isFailsafe))
         {
             return Unauthorized("no auth header received");
         }
 
         var client = request.GetAddress();
-        var isCorrect = HasPassword(request);
+        var isCorrect = VerifyLogin(request, isFailsafe);
         if (!_logins.TryAdmit(client, isCorrect))
         {
             return TooManyFailures;
@@ -270,11 +271,33 @@ internal sealed class AccessRules
         return Unauthorized("not authenticated");
     }
 
-    private bool HasPassword(HttpRequest request) =>
-        CryptographicOperations.FixedTimeEquals(
-            ComputeDigest(request.Headers.Authorization.FirstOrDefault() ?? ""),
-            _expectedDigest
-        );
+    private static bool HasKeyProof(HttpRequest request, bool isFailsafe) =>
+        isFailsafe && request.IsHttps && request.GetHeader(KeyProof.Header) is not null;
+
+    /// <summary>Checks the password, or else the <see cref="KeyProof"/>, which it answers if it is correct.</summary>
+    private bool VerifyLogin(HttpRequest request, bool isFailsafe)
+    {
+        if (!HasKeyProof(request, isFailsafe))
+        {
+            return HasDigest(request.Headers.Authorization.FirstOrDefault(), _expectedDigest);
+        }
+
+        // The callers have checked that a password is set, and a TLS connection has a key.
+        var key = request.GetSession().ServerKey!;
+        var proof =
+            _keyProof is { } cached && cached.Key == key ? cached : KeyProof.Compute(_options.Authentication!, key);
+        _keyProof = proof;
+        if (!HasDigest(request.GetHeader(KeyProof.Header), ComputeDigest(proof.Request)))
+        {
+            return false;
+        }
+
+        request.HttpContext.Response.Headers[KeyProof.Header] = proof.Response;
+        return true;
+    }
+
+    private static bool HasDigest(string? header, byte[]? digest) =>
+        CryptographicOperations.FixedTimeEquals(ComputeDigest(header ?? ""), digest);
 
     private static async ValueTask<bool> IsFromMemberHostAsync(HttpRequest request, ClusterState? cluster) =>
         IPAddress.IsLoopback(request.GetAddress()) || await IsMemberAddressAsync(request, cluster);

@@ -29,6 +29,9 @@ internal sealed class HttpSession(ClientConnection client, HttpServerOptions opt
     /// <inheritdoc cref="TlsAcceptor.LacksCertificate"/>
     public bool LacksCertificate => Tls.LacksCertificate(_tlsContext, _tlsConnection);
 
+    /// <summary>The fingerprint of the key that this server has presented to the client; null without TLS.</summary>
+    public string? ServerKey => _tlsContext?.Key;
+
     /// <summary>Canceled when the server stops. Requests in progress may then be abandoned.</summary>
     public CancellationToken StoppingToken => stoppingToken;
 

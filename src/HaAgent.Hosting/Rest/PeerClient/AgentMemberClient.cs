@@ -2,6 +2,8 @@ using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Tls;
+using HaAgent.Hosting.Rest.AccessControl;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 using HaAgent.Platform.Http;
 
@@ -16,6 +18,7 @@ internal sealed class AgentMemberClient : MemberClient
     private static readonly string UserAgent =
         $"HaAgent/{ProductVersion.Current} .NET/{Environment.Version} {RuntimeInformation.RuntimeIdentifier}";
 
+    private readonly TimeProvider _clock;
     private readonly ILogger _logger;
     private readonly ConcurrentDictionary<string, bool> _reportedPlainHttpAddresses = new();
     private volatile CtlOptions _settings;
@@ -25,8 +28,9 @@ internal sealed class AgentMemberClient : MemberClient
         : base(clock, connectTimeout ?? DefaultConnectTimeout, UserAgent, maxResponseBytes: MaxResponseBytes)
     {
         _settings = settings;
+        _clock = clock;
         _logger = logger;
-        UseTls(MemberTls.CreateFallback(settings));
+        UseTls(MemberTls.CreateFallback(settings), MemberTls.DoesAgentVerify(settings));
         ApplyOptions(settings);
     }
 
@@ -41,7 +45,7 @@ internal sealed class AgentMemberClient : MemberClient
         {
             if (verifies || _verifiesServers)
             {
-                UseTls(MemberTls.CreateForAgent(settings));
+                UseTls(MemberTls.CreateForAgent(settings), verifies);
             }
         }
         catch (ConfigurationException e)
@@ -49,7 +53,7 @@ internal sealed class AgentMemberClient : MemberClient
             PeersLog.CertificateReloadFailed(_logger, e.Message);
             if (!_verifiesServers)
             {
-                UseTls(MemberTls.CreateFallback(settings));
+                UseTls(MemberTls.CreateFallback(settings), verifies);
             }
         }
 
@@ -57,6 +61,35 @@ internal sealed class AgentMemberClient : MemberClient
         _verifiesServers = verifies;
         _settings = settings;
         _reportedPlainHttpAddresses.Clear();
+    }
+
+    /// <summary>
+    /// Sends a failsafe request. If the member's key is not the pinned one, both sides give a <see cref="KeyProof"/>
+    /// instead of the password. Network errors are not thrown.
+    /// </summary>
+    public async Task<MemberReply> SendFailsafeAsync(Member member, MemberRequest request, CancellationToken token)
+    {
+        var startedAt = _clock.GetTimestamp();
+        var reply = await SendAsync(member, request, token).ConfigureAwait(false);
+        if (reply.UnpinnedKey is not { } key || _settings.Authentication is not { } credentials)
+        {
+            return reply;
+        }
+
+        var proof = KeyProof.Compute(credentials, key);
+        var remaining = request.Timeout - _clock.GetElapsedTime(startedAt);
+        if (remaining <= TimeSpan.Zero)
+        {
+            return reply;
+        }
+
+        var proven = request with { Credential = (KeyProof.Header, proof.Request), Timeout = remaining };
+        var answer = await SendAsync(member with { TlsKey = key }, proven, token).ConfigureAwait(false);
+        var isProven =
+            answer.Headers is { } headers
+            && headers.TryGetValues(KeyProof.Header, out var values)
+            && values.Contains(proof.Response);
+        return isProven || answer.Status is null ? answer : reply;
     }
 
     protected override string? GetAuthorization(HttpMethod method, Uri url) =>

@@ -44,6 +44,9 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
         _client = new AgentMemberClient(settings, clock, _logger, connectTimeout);
     }
 
+    /// <summary>Returns the last known <see cref="Member.TlsKey"/> of a member, even after its key has expired.</summary>
+    public Func<NodeName, string?> FindTlsKey { get; init; } = _ => null;
+
     /// <summary>Sets the credentials and certificates for later requests.</summary>
     public void ApplyOptions(CtlOptions settings) => _client.ApplyOptions(settings);
 
@@ -107,7 +110,9 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     )
     {
         var request = new MemberRequest(HttpMethod.Post, "failsafe", timeout, body);
-        var replies = await Task.WhenAll(peers.Select(peer => SendAsync(peer, request, cancellationToken)))
+        var replies = await Task.WhenAll(
+                peers.Select(peer => _client.SendFailsafeAsync(ToMember(peer), request, cancellationToken))
+            )
             .ConfigureAwait(false);
         cancellationToken.ThrowIfCancellationRequested();
         return [.. peers.Zip(replies, (peer, reply) => FailsafeResponseParser.Parse(peer.Name, reply))];
@@ -170,7 +175,15 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
         };
 
     private Task<MemberReply> SendAsync(PeerAddress peer, MemberRequest request, CancellationToken token = default) =>
-        _client.SendAsync(new Member { Name = peer.Name, ApiUrl = peer.ApiUrl }, request, token);
+        _client.SendAsync(ToMember(peer), request, token);
+
+    private Member ToMember(PeerAddress peer) =>
+        new()
+        {
+            Name = peer.Name,
+            ApiUrl = peer.ApiUrl,
+            TlsKey = FindTlsKey(peer.Name),
+        };
 
     private async Task<PeerReading> PollPeerAsync(PeerAddress peer, TimeSpan timeout, CancellationToken token)
     {

@@ -25,6 +25,7 @@ internal sealed class TlsServerContext
         );
         _authorityThumbprints = string.Join(' ', GetThumbprints(authorities));
         VerifiesClients = settings.VerifyClient != ClientVerification.None;
+        Key = KeyFingerprint.Of(serverCertificate.Certificate);
         SerialNumber = serverCertificate.Certificate.SerialNumber;
         NotAfter = serverCertificate.Certificate.NotAfter.ToUniversalTime();
         Ciphers = settings.Ciphers is null ? null : CipherNames.TryCreatePolicy(settings.Ciphers);
@@ -43,6 +44,9 @@ internal sealed class TlsServerContext
 
     /// <summary>Whether state-changing requests require a client certificate.</summary>
     public bool VerifiesClients { get; }
+
+    /// <summary>The <see cref="KeyFingerprint"/> of the certificate.</summary>
+    public string Key { get; }
 
     public string SerialNumber { get; }
 

@@ -61,6 +61,9 @@ public sealed record MemberRecordFields
     /// <inheritdoc cref="HaAgent.Model.Cluster.Member.WalKey"/>
     public string? WalKey { get; init; }
 
+    /// <inheritdoc cref="HaAgent.Model.Cluster.Member.TlsKey"/>
+    public string? TlsKey { get; init; }
+
     /// <inheritdoc cref="HaAgent.Model.Cluster.Member.CheckpointerPid"/>
     public int? CheckpointerPid { get; init; }
 

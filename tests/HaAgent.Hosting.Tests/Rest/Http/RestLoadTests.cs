@@ -205,7 +205,9 @@ public class RestLoadTests
         using var log = new CapturedLog();
         var dependencies = TestApiServer.CreateDependencies(log);
         var published = new ConcurrentQueue<string>();
-        await using var service = new RestService(dependencies, TestApiServer.Options, published.Enqueue);
+        await using var service = new RestService(dependencies, TestApiServer.Options, (url, _) =>
+            published.Enqueue(url)
+        );
         await service.StartAsync(TestToken);
         var port = Ports.Lease();
         var moved = TestApiServer.Options with { ListenPort = port, ConnectAddress = $"127.0.0.1:{port}" };

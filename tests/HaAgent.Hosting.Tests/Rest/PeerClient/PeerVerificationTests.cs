@@ -8,6 +8,7 @@ using System.Security.Cryptography.X509Certificates;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Hosting.Rest.PeerClient;
+using HaAgent.Platform.Network;
 using HaAgent.Shared.Agents;
 using HaAgent.Testing;
 using HaAgent.Testing.Etcd;
@@ -84,6 +85,36 @@ public sealed class PeerVerificationTests : IDisposable
         using var peers = PeerClientFactory.Create(ParseOptions("ctl: {cacert: CA, insecure: true, AUTH}"));
         Assert.Contains(Authorized, await CaptureRequestsAsync(peers, CreateSelfSigned()));
         Assert.Contains(Authorized, await CaptureRequestsAsync(peers, certificate: null));
+    }
+
+    [Theory]
+    [InlineData("ctl: {AUTH}", "0123")]
+    [InlineData("ctl: {AUTH}", "")]
+    [InlineData("ctl: {cacert: CA, insecure: true, AUTH}", "0123")]
+    public async Task WithholdsPassword_FromAnotherKeyThanThePublishedOne(string settings, string published)
+    {
+        using var peers = PeerClientFactory.Create(ParseOptions(settings), pinnedKey: published);
+        var requests = await CaptureRequestsAsync(peers, CreateSelfSigned());
+        Assert.Equal([.. Reads, "POST /failsafe"], requests);
+    }
+
+    [Fact]
+    public async Task SendsPassword_ToThePublishedKey()
+    {
+        var certificate = CreateSelfSigned();
+        using var peers = PeerClientFactory.Create(
+            ParseOptions("ctl: {AUTH}"),
+            pinnedKey: KeyFingerprint.Of(certificate)
+        );
+        Assert.Contains(Authorized, await CaptureRequestsAsync(peers, certificate));
+    }
+
+    [Fact]
+    public async Task IgnoresThePublishedKey_WhenACaVouchesForTheMember()
+    {
+        using var peers = PeerClientFactory.Create(ParseOptions("ctl: {cacert: CA, AUTH}"), pinnedKey: "0123");
+        var member = X509Certificate2.CreateFromPemFile(_files.ServerCertificate, _files.ServerKey);
+        Assert.Contains(Authorized, await CaptureRequestsAsync(peers, member));
     }
 
     [Theory]
