@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using HaAgent.Ctl.DcsAccess;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Diagnostics.Members;
 using HaAgent.Model.Cluster;
@@ -23,7 +22,7 @@ internal sealed class ClusterConfig
     private ClusterConfig(ClusterState cluster)
     {
         _cluster = cluster;
-        _validated = CheckedConfig.Validate(cluster.Config is { } stored ? StoredConfig.Parse(stored) : []);
+        _validated = CheckedConfig.Validate(cluster.Config?.Parse() ?? []);
         _config = _validated.Document;
         var modes = ClusterModes.Read(_config);
         Modes = modes with

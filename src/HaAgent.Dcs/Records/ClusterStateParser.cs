@@ -4,7 +4,6 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
-using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Dcs.Records;
 
@@ -14,6 +13,9 @@ namespace HaAgent.Dcs.Records;
 /// <remarks>The parser never throws. Each invalid key is listed in <see cref="ClusterState.Unreadable"/>.</remarks>
 internal static class ClusterStateParser
 {
+    /// <summary>The keys are parsed on the thread that renews the lease, so a larger value is unreadable.</summary>
+    private static readonly DocumentSize RecordLimit = new(512 << 10, 10_000);
+
     /// <summary>Parses the keys.</summary>
     /// <param name="previous">
     /// The previous result, or null. It supplies the last valid value for some unreadable keys, and unchanged member
@@ -49,7 +51,8 @@ internal static class ClusterStateParser
                 ? FailoverRecord.Read(failover, problems)
                 : FailoverRequest.None,
             Sync = Find(DcsKeys.Sync) is { } sync ? SyncRecord.Read(sync, problems) : SyncState.Off,
-            History = Find(DcsKeys.History) is { } history ? HistoryRecord.Read(history, last.History, problems) : null,
+            History = Find(DcsKeys.History) is { } history ? ReadHistory(history, last, problems) : null,
+            HistoryJson = Find(DcsKeys.History)?.Value,
             Status = StatusRecord.Read(Find(DcsKeys.Status), last.Status, problems),
             RecreatedSlots = RecreatedSlotsRecord.Read(Find(DcsKeys.RecreatedSlots), last.RecreatedSlots, problems),
             Failsafe = Find(DcsKeys.Failsafe) is { } failsafe ? FailsafeRecord.Read(failsafe, problems) : null,
@@ -79,8 +82,23 @@ internal static class ClusterStateParser
         };
     }
 
-    private static RecordValue ToRecordValue(StoredKey key) =>
-        new(key.Name, key.Value, new DcsVersion(key.ModRevision), new DcsVersion(key.CreateRevision), key.Lease);
+    private static RecordValue ToRecordValue(StoredKey key)
+    {
+        var record = new RecordValue(key.Name, key.Value, new(key.ModRevision), new(key.CreateRevision), key.Lease);
+        return key.Name switch
+        {
+            DcsKeys.Config => record, // ConfigDocument reads the settings that fit.
+            DcsKeys.History => record.Within(HistoryRecord.SizeLimit),
+            _ => record.Within(RecordLimit),
+        };
+    }
+
+    /// <summary>The history can be long and rarely changes, so it is not parsed again with every other key.</summary>
+    private static ImmutableArray<HistoryLine>? ReadHistory(RecordValue key, ClusterState last, RecordProblems problems)
+    {
+        var isUnchanged = key.Value == last.HistoryJson && !last.IsUnreadable(DcsRecord.History);
+        return isUnchanged ? last.History : HistoryRecord.Read(key, last.History, problems);
+    }
 
     private static DcsVersion GetMarkVersion(IEnumerable<RecordValue> keys) =>
         keys.Where(key => DcsKeys.IsPartOfMark(key.Name))
@@ -147,9 +165,14 @@ internal static class ClusterStateParser
     {
         // Check only that the value is a JSON object. Individual settings are validated later, so that one invalid
         // setting does not make the whole key unreadable.
-        if (key.Value == last?.Json || DynamicDocument.Parse(key.Value) is not null)
+        if (key.Value == last?.Json)
         {
-            return new ConfigDocument(key.Value, key.Version);
+            return last with { Version = key.Version };
+        }
+
+        if (new ConfigDocument(key.Value, key.Version) is { IsObject: true } config)
+        {
+            return config;
         }
 
         problems.Add(key, "the value is not a JSON object");
@@ -163,6 +186,7 @@ internal static class ClusterStateParser
     )
     {
         var members = ImmutableArray.CreateBuilder<Member>();
+        var known = last.Members.ToLookup(member => member.Name);
         foreach (var key in keys)
         {
             if (!DcsKeys.TryParseMemberKey(key.Name, out var name))
@@ -172,7 +196,7 @@ internal static class ClusterStateParser
 
             if (PrintableText.IsName(name.Value))
             {
-                var member = MemberRecord.Read(name, ToRecordValue(key), last.FindMember(name), problems);
+                var member = MemberRecord.Read(name, ToRecordValue(key), known[name].FirstOrDefault(), problems);
                 members.Add(
                     member.KubernetesNode == key.KubernetesNode
                         ? member

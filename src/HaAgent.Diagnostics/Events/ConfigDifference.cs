@@ -11,6 +11,9 @@ internal static class ConfigDifference
     private const string PauseKey = "pause";
     private const int MaxValueLength = 120;
 
+    /// <summary>A mapping with a longer path counts as one value, because each of its keys would repeat it.</summary>
+    private const int MaxPathLength = 256;
+
     /// <summary>A pause has its own events, and the other key is an internal record of <c>haagentctl</c>.</summary>
     private static readonly string[] OmittedPaths = [PauseKey, ManagedKeys.Paths.Path];
 
@@ -57,7 +60,7 @@ internal static class ConfigDifference
         {
             foreach (var (key, value) in section)
             {
-                if (value is JsonObject inner)
+                if (value is JsonObject inner && prefix.Length + key.Length <= MaxPathLength)
                 {
                     Add(inner, $"{prefix}{key}.");
                 }

@@ -16,6 +16,9 @@ public interface IEventSink
     /// <summary>Records an event that every member sees in the DCS.</summary>
     void Record(SharedEvent change);
 
+    /// <summary>Records shared events that take long to describe, and calls the function on another thread.</summary>
+    void RecordLater(Func<IEnumerable<SharedEvent>> describe);
+
     /// <summary>Adds an entry to <see cref="MemberNotes.Requests"/>.</summary>
     void NoteRequest(string subject, RequestOrigin origin);
 

@@ -3,7 +3,6 @@ using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Events;
-using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Diagnostics.Events;
@@ -65,36 +64,56 @@ internal sealed class SharedEventDetector(IEventSink sink, string scope, LeaderC
 
         var old = _config;
         _config = config;
-        if (
-            old is null
-            || DynamicDocument.Parse(old.Json) is not { } before
-            || DynamicDocument.Parse(config.Json) is not { } after
-        )
+        if (old is not null)
         {
-            return;
+            // Comparing and masking two large documents takes long enough to delay the renewal of the lease.
+            var template = Create(view, EventKinds.ConfigChange, identity: "", message: "");
+            sink.RecordLater(() => DescribeConfigChange(old, config, template, view.At));
+        }
+    }
+
+    /// <remarks>Runs on any thread.</remarks>
+    private IEnumerable<SharedEvent> DescribeConfigChange(
+        ConfigDocument old,
+        ConfigDocument config,
+        SharedEvent template,
+        Instant at
+    )
+    {
+        if (old.Parse() is not { } before || config.Parse() is not { } after)
+        {
+            yield break;
         }
 
-        var search = new RequestSearch(RequestSubjects.ForConfig(after), view.At);
+        var search = new RequestSearch(RequestSubjects.ForConfig(after), at);
         switch (ConfigDifference.IsPaused(before), ConfigDifference.IsPaused(after))
         {
             case (false, true):
-                Record(EventKinds.Pause, "the cluster was paused, so there is no automatic failover");
+                yield return Complete(EventKinds.Pause, "the cluster was paused, so there is no automatic failover");
                 break;
             case (true, false):
-                Record(EventKinds.Resume, "the cluster was resumed, so automatic failover is enabled again");
+                yield return Complete(
+                    EventKinds.Resume,
+                    "the cluster was resumed, so automatic failover is enabled again"
+                );
                 break;
         }
 
         if (ConfigDifference.Describe(before, after) is { } difference)
         {
-            Record(EventKinds.ConfigChange, difference);
+            yield return Complete(EventKinds.ConfigChange, difference);
         }
 
-        void Record(string kind, string message)
+        SharedEvent Complete(string kind, string message)
         {
-            var shared = Create(view, kind, $"{config.Version} {search.Subject}", message);
-            var draft = shared.Draft with { Initiator = EventInitiator.External };
-            sink.Record(shared with { Draft = draft, Request = search });
+            var draft = template.Draft with
+            {
+                Id = EventIdentity.Create(scope, kind, $"{config.Version} {search.Subject}"),
+                Kind = kind,
+                Message = message,
+                Initiator = EventInitiator.External,
+            };
+            return template with { Draft = draft, Request = search };
         }
     }
 

@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
-using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Diagnostics.Members;
 
@@ -33,7 +32,7 @@ public sealed record ClusterModes(
     /// </param>
     public static ClusterModes FromConfig(ConfigDocument? config, HaSettings? effectiveSettings)
     {
-        if (config is null || DynamicDocument.Parse(config.Json) is not { } root)
+        if (config?.Parse() is not { } root)
         {
             return None;
         }

@@ -83,13 +83,27 @@ internal sealed class EventRecorder : IEventSink, IRequestJournal, IDisposable
 
         if (_unresolved.Count >= MaxUnresolved && change.Takeover is null)
         {
-            Publish(change.Draft, isReporter: change.Reporters[0].Name == _site.Name);
+            PublishDraft(change);
             return;
         }
 
-        var resolution = Task.Run(() => ResolveAsync(change));
-        _unresolved[resolution] = true;
-        _ = resolution.ContinueWith(task => _unresolved.TryRemove(task, out _), TaskScheduler.Default);
+        RunInBackground(() => ResolveAsync(change));
+    }
+
+    public void RecordLater(Func<IEnumerable<SharedEvent>> describe)
+    {
+        if (!_isEnabled)
+        {
+            return;
+        }
+
+        if (_unresolved.Count >= MaxUnresolved)
+        {
+            RunInBackground(() => Task.Run(() => describe().ToList().ForEach(PublishDraft)));
+            return;
+        }
+
+        RunInBackground(() => Task.WhenAll(describe().Select(ResolveAsync)));
     }
 
     /// <summary>Records an operator's action that bypasses the HA loop.</summary>
@@ -141,26 +155,39 @@ internal sealed class EventRecorder : IEventSink, IRequestJournal, IDisposable
         Journal.Dispose();
     }
 
+    private void RunInBackground(Func<Task> work)
+    {
+        var task = Task.Run(async () =>
+        {
+            try
+            {
+                await work();
+            }
+            catch (Exception e)
+            {
+                if (!_exiting.IsCancellationRequested)
+                {
+                    JournalLog.InternalError(_logger, e);
+                }
+            }
+        });
+        _unresolved[task] = true;
+        _ = task.ContinueWith(ended => _unresolved.TryRemove(ended, out _), TaskScheduler.Default);
+    }
+
     private async Task ResolveAsync(SharedEvent shared)
     {
-        try
+        var (entry, isReporter) = await _resolver.ResolveAsync(shared, _exiting.Token);
+        if (shared.Takeover?.Promotion is not null && entry.Phases is { } phases)
         {
-            var (entry, isReporter) = await _resolver.ResolveAsync(shared, _exiting.Token);
-            if (shared.Takeover?.Promotion is not null && entry.Phases is { } phases)
-            {
-                LastPromotion = phases;
-            }
+            LastPromotion = phases;
+        }
 
-            Publish(entry, isReporter);
-        }
-        catch (Exception e)
-        {
-            if (!_exiting.IsCancellationRequested)
-            {
-                JournalLog.InternalError(_logger, e);
-            }
-        }
+        Publish(entry, isReporter);
     }
+
+    private void PublishDraft(SharedEvent change) =>
+        Publish(change.Draft, isReporter: change.Reporters[0].Name == _site.Name);
 
     private void Publish(ClusterEvent entry, bool isReporter)
     {

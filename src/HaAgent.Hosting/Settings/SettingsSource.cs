@@ -155,7 +155,7 @@ internal sealed class SettingsSource : ISettingsSource
 
     public void Accept(ConfigDocument document)
     {
-        var stored = DynamicDocument.Parse(document.Json);
+        var stored = document.Parse();
         lock (_lock)
         {
             if (stored is not null && !document.HasLostSettings(_current))

@@ -51,6 +51,9 @@ public sealed record ClusterState
     /// <summary>The timeline history in <c>/history</c>; null if the key is absent.</summary>
     public ImmutableArray<HistoryLine>? History { get; init; }
 
+    /// <summary>The text of <c>/history</c>; null if the key is absent.</summary>
+    public string? HistoryJson { get; init; }
+
     public ClusterStatus Status { get; init; } = ClusterStatus.Empty;
 
     /// <summary>

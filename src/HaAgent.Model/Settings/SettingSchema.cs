@@ -79,11 +79,14 @@ public sealed class SettingSchema
             return null;
         }
 
+        // The HA loop calls this method for each key, so it must not search the whole mapping.
+        const int MaxListedNames = 32;
         var hasDeclaredKey = content.Any(pair => AnyChild._children.ContainsKey(pair.Key));
-        return hasDeclaredKey || mapping.Any(pair => NamesKey(pair.Value)) ? AnyChild : null;
+        return hasDeclaredKey || _children.Keys.Any(setting => NamesKey(mapping[setting])) ? AnyChild : null;
 
-        bool NamesKey(JsonNode? value) =>
-            value is JsonArray list ? list.Any(NamesKey) : ValueParsers.GetText(value) == key;
+        bool NamesKey(JsonNode? value) => value is JsonArray list ? list.Take(MaxListedNames).Any(IsKey) : IsKey(value);
+
+        bool IsKey(JsonNode? value) => ValueParsers.GetText(value) == key;
     }
 
     /// <summary>Returns the node at a path; null if the path is unknown.</summary>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 
@@ -17,7 +18,7 @@ internal static class HistoryBuilder
     /// Earlier lines keep the timestamps and leader names that the DCS already has for them.
     /// </summary>
     /// <param name="stored">The current content of <c>/history</c>.</param>
-    /// <param name="maxLines">The maximum number of lines, counted from the newest; 0 for no limit.</param>
+    /// <param name="maxLines">The maximum number of lines, counted from the newest; 0 for the key's own limit.</param>
     public static ImmutableArray<HistoryLine> Build(
         HistoryFile file,
         ImmutableArray<HistoryLine> stored,
@@ -26,6 +27,7 @@ internal static class HistoryBuilder
     )
     {
         var promotedAt = file.ModifiedAt.ToString("yyyy-MM-dd'T'HH:mm:ss.ffffffzzz", CultureInfo.InvariantCulture);
+        var known = stored.ToLookup(line => (line.ParentTimeline, line.SwitchPoint));
         var lines = file.Lines.Select(
             (line, i) =>
                 i == file.Lines.Length - 1
@@ -34,17 +36,11 @@ internal static class HistoryBuilder
                         Timestamp = promotedAt,
                         NewLeader = self.Value,
                     }
-                    : WithStoredDetails(line, stored)
+                    : WithDetails(line, known[(line.ParentTimeline, line.SwitchPoint)].FirstOrDefault())
         );
-        var all = lines.ToImmutableArray();
-        return maxLines > 0 && all.Length > maxLines ? all[^maxLines..] : all;
+        return [.. lines.TakeLast(maxLines is > 0 and < HistoryRecord.MaxLines ? maxLines : HistoryRecord.MaxLines)];
     }
 
-    private static HistoryLine WithStoredDetails(HistoryLine line, ImmutableArray<HistoryLine> stored)
-    {
-        var known = stored.FirstOrDefault(old =>
-            old.ParentTimeline == line.ParentTimeline && old.SwitchPoint == line.SwitchPoint
-        );
-        return known is null ? line : line with { Timestamp = known.Timestamp, NewLeader = known.NewLeader };
-    }
+    private static HistoryLine WithDetails(HistoryLine line, HistoryLine? stored) =>
+        stored is null ? line : line with { Timestamp = stored.Timestamp, NewLeader = stored.NewLeader };
 }

@@ -187,6 +187,41 @@ public sealed class DcsRecordTests
         Assert.Equal("""{"a": 1, "b": [1, 2]}""", JsonText.Spaced(JsonNode.Parse("""{"a":1,"b":[1,2]}""")));
     }
 
+    [Theory]
+    [InlineData("members/n0", """{"x":[ITEMS]}""", "1", 10_000)]
+    [InlineData("status", """{"retain_slots":[ITEMS]}""", "\"a\"", 10_000)]
+    [InlineData("sync", """{"leader":"n0","sync_standby":"ITEMS"}""", "a", 10_000)]
+    [InlineData("failover", """{"member":"n0","x":[ITEMS]}""", "1", 10_000)]
+    [InlineData("haagent/state", """{"x":[ITEMS]}""", "1", 10_000)]
+    [InlineData("history", "[ITEMS]", """[1,1,""]""", 100_000)]
+    public void ReportsOversizedValueAsUnreadable(string key, string template, string item, int limit)
+    {
+        var value = template.Replace(
+            "ITEMS",
+            string.Join(',', Enumerable.Repeat(item, limit)),
+            StringComparison.Ordinal
+        );
+
+        var record = Assert.Single(Parse((key, value)).Unreadable);
+
+        Assert.Equal(key, record.Key);
+        Assert.Matches($"^the value has [0-9,]+ values, and the limit is {limit / 1000},000$", record.Problem);
+    }
+
+    [Fact]
+    public void ReadsTheLongestHistoryThatALeaderWrites()
+    {
+        var line = new HistoryLine(
+            new(9999),
+            new(long.MaxValue),
+            "no recovery target specified",
+            new('t', 32),
+            new('n', 63)
+        );
+        var history = HistoryRecord.Write(Enumerable.Repeat(line, HistoryRecord.MaxLines));
+        Assert.Equal(HistoryRecord.MaxLines, Parse(("history", history)).History?.Length);
+    }
+
     private static ClusterState Parse(params (string Key, string Value)[] keys) =>
         ClusterStateParser.Parse(keys.Select(key => new StoredKey(key.Key, key.Value, 7, 5, LeaseId.None)));
 }

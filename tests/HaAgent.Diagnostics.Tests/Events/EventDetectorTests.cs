@@ -377,6 +377,8 @@ public sealed class EventDetectorTests : IEventSink, IDisposable
 
     void IEventSink.Record(SharedEvent change) => _shared.Add(change);
 
+    void IEventSink.RecordLater(Func<IEnumerable<SharedEvent>> describe) => _shared.AddRange(describe());
+
     void IEventSink.NoteRequest(string subject, RequestOrigin origin) { }
 
     void IEventSink.NoteStop(ServerStop? serverStop) => _stop = serverStop;

@@ -62,6 +62,38 @@ public sealed class LastGoodSettingsTests : IDisposable
         Assert.Equal(SyncMode.Quorum, settings.Current.Sync.Mode);
     }
 
+    [Theory]
+    [InlineData("""{"x":[VALUES],"pause":true,"postgresql":{"use_slots":false}}""", "x")]
+    [InlineData("""{"pause":true,"postgresql":{"x":[VALUES],"use_slots":false}}""", "postgresql.x")]
+    [InlineData("""{"pause":false,KEYS,"pause":true,"postgresql":{"use_slots":false}}""", "")]
+    public void ReadsOnlyTheSettings_WhenUnknownKeysMakeTheDocumentHuge(string template, string invalidKey)
+    {
+        File.WriteAllText(Cache, Inflate(template));
+        var settings = Open();
+
+        settings.Accept(new(Inflate(template), new(1)));
+
+        Assert.Equal("""{"pause":true,"postgresql":{"use_slots":false}}""", settings.DynamicJson);
+        Assert.Equal(invalidKey, string.Join(' ', settings.Current.InvalidSettings.Select(setting => setting.Key)));
+        Assert.Empty(settings.Current.Unsupported);
+    }
+
+    [Fact]
+    public void KeepsTheLastGoodValue_WhenASettingIsTooLarge()
+    {
+        var settings = Open();
+        settings.Accept(new("""{"postgresql":{"pg_hba":["local all all peer"]}}""", new(1)));
+
+        settings.Accept(new(Inflate("""{"postgresql":{"pg_hba":[VALUES]},"ttl":50}"""), new(2)));
+
+        Assert.Equal("""{"postgresql":{"pg_hba":["local all all peer"]},"ttl":50}""", settings.DynamicJson);
+        Assert.StartsWith(
+            "postgresql.pg_hba: is too large",
+            Assert.Single(settings.Current.InvalidSettings).Message,
+            StringComparison.Ordinal
+        );
+    }
+
     [Fact]
     public void Starts_WhenTheCachedCopyIsInvalid()
     {
@@ -110,6 +142,15 @@ public sealed class LastGoodSettingsTests : IDisposable
             TestContext.Current.CancellationToken
         );
     }
+
+    private static string Inflate(string template) =>
+        template
+            .Replace("VALUES", string.Join(',', Enumerable.Repeat("\"a\"", 30_000)), StringComparison.Ordinal)
+            .Replace(
+                "KEYS",
+                string.Join(',', Enumerable.Range(0, 30_000).Select(i => $"\"k{i}\":1")),
+                StringComparison.Ordinal
+            );
 
     private SettingsSource Open(string dcs = "{}")
     {

@@ -1,6 +1,5 @@
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
-using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Features.Routing.EarlyTakeover;
 
@@ -37,7 +36,7 @@ internal sealed class DeposedLeaderDetector
             return null;
         }
 
-        var mode = FailoverSchema.EarlyTakeover.ReadOrDefault(DynamicDocument.Parse(cluster.Config?.Json ?? "{}"));
+        var mode = FailoverSchema.EarlyTakeover.ReadOrDefault(cluster.Config?.Parse());
         return mode == EarlyTakeoverMode.On ? former : null;
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using HaAgent.Diagnostics.Events;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
@@ -81,7 +82,7 @@ internal sealed class ClusterObserver(MonitorSources sources, MemberClient clien
             Why = why,
             Members = topology,
             Timing = DescribeTiming(settings),
-            Config = MaskSecrets(cluster.Config?.Json ?? sources.Settings.DynamicJson),
+            Config = MaskSecrets(cluster.Config?.Parse() ?? DynamicDocument.Parse(sources.Settings.DynamicJson)),
         };
         return new ClusterObservation(snapshot, survey, _journal, _lag);
     }
@@ -175,6 +176,6 @@ internal sealed class ClusterObserver(MonitorSources sources, MemberClient clien
         );
 
     /// <summary>Returns a <see cref="JsonElement"/>, because concurrent requests must not share a JSON node.</summary>
-    private static JsonElement MaskSecrets(string config) =>
-        JsonElement.Parse(JsonText.Compact(SecretMask.Apply(DynamicDocument.Parse(config) ?? [])));
+    private static JsonElement MaskSecrets(JsonObject? config) =>
+        JsonElement.Parse(JsonText.Compact(SecretMask.Apply(config ?? [])));
 }

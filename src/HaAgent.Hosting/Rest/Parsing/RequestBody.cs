@@ -1,18 +1,13 @@
 using System.Text.Json;
 using HaAgent.Hosting.Rest.Http;
 using HaAgent.Model.Formats;
+using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Hosting.Rest.Parsing;
 
 /// <summary>Reads the JSON object in the body of a request.</summary>
 internal static class RequestBody
 {
-    /// <summary>
-    /// The maximum number of JSON values in a body. The limit bounds memory use: a parsed value takes hundreds of
-    /// bytes, and a body that is stored as the dynamic configuration is parsed again by the HA loop.
-    /// </summary>
-    private const int MaxValues = 10_000;
-
     /// <summary>Returns the body of an action, which is in memory before the handler runs.</summary>
     public static byte[] GetBytes(HttpRequest request) => ((MemoryStream)request.Body).ToArray();
 
@@ -38,9 +33,12 @@ internal static class RequestBody
         }
 
         var bytes = GetBytes(request);
-        if (EstimateValueCount(bytes) > MaxValues)
+
+        // The limit bounds memory use, because a parsed value takes hundreds of bytes. No body is larger than a
+        // dynamic configuration.
+        if (DocumentSize.Of(bytes).DescribeExcess(ConfigSize.ReadLimit) is { } excess)
         {
-            throw new RequestRefusedException(413, "The request body is too large");
+            throw new RequestRefusedException(413, $"The request body is too large: it has {excess}");
         }
 
         if (!JsonInput.TryParse(bytes, out var root, out var problem))
@@ -52,11 +50,4 @@ internal static class RequestBody
     }
 
     private static RequestRefusedException Invalid(string problem) => new(400, $"Invalid request body: {problem}");
-
-    /// <summary>
-    /// Estimates the number of values without parsing. Every nested value follows a comma or an opening bracket or
-    /// brace.
-    /// </summary>
-    private static int EstimateValueCount(ReadOnlySpan<byte> json) =>
-        json.Count((byte)',') + json.Count((byte)'[') + json.Count((byte)'{');
 }

@@ -12,6 +12,12 @@ namespace HaAgent.Model.Cluster.Records;
 /// </summary>
 public static class HistoryRecord
 {
+    /// <summary>The most entries that a leader writes. They fit into <see cref="SizeLimit"/>.</summary>
+    public const int MaxLines = 10_000;
+
+    /// <summary>The size beyond which the key is unreadable.</summary>
+    public static readonly DocumentSize SizeLimit = new(2 << 20, 100_000);
+
     private const int TimelineIndex = 0;
     private const int LsnIndex = 1;
     private const int ReasonIndex = 2;

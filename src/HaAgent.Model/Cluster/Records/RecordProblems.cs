@@ -52,7 +52,7 @@ public sealed class RecordProblems(Func<string, DcsRecord?> findRecord)
         _found.Add(
             new UnreadableRecord(
                 PrintableText.Excerpt(key.Name),
-                problem,
+                key.SizeProblem ?? problem,
                 key.Value.GetHashCode(StringComparison.Ordinal),
                 findRecord(key.Name)
             )

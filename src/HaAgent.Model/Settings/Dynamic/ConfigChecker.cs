@@ -16,7 +16,10 @@ internal sealed class ConfigChecker(IParameterCatalog? catalog)
     /// The maximum number of keys in a mapping. The limit is needed because validation runs in the HA loop and
     /// takes time quadratic in the number of keys.
     /// </summary>
-    private const int MaxKeys = 1000;
+    internal const int MaxKeys = 1000;
+
+    /// <summary>The agents log each warning, so thousands of unknown keys must not cause one each.</summary>
+    private const int MaxWarnings = 100;
 
     public List<InvalidSetting> Invalid { get; } = [];
 
@@ -35,9 +38,12 @@ internal sealed class ConfigChecker(IParameterCatalog? catalog)
             var child = schema.FindChild(name, section);
             var path = parent.Add(name);
             var previous = Find(lastGood, name, child?.Setting.Has(SettingTraits.ServerParameter) == true);
+
+            // The cache file of an earlier version can hold a huge value under an unknown key. Do not keep copying it.
+            var hasFallback = previous is not null && !(child is null && ConfigSize.IsOmitted(value));
             if (
                 TryAccept(value, previous, child, path, out var accepted)
-                || (previous is not null && IsStillValid(previous, child, path, out accepted))
+                || (hasFallback && IsStillValid(previous!, child, path, out accepted))
             )
             {
                 repaired[name] = accepted;
@@ -83,7 +89,7 @@ internal sealed class ConfigChecker(IParameterCatalog? catalog)
 
         if (value is not JsonObject section || schema is not { HasChildren: true })
         {
-            if (value is not null && FindReasonToIgnore(schema, path) is { } reason)
+            if (value is not null && Warnings.Count < MaxWarnings && FindReasonToIgnore(schema, path) is { } reason)
             {
                 Warnings.Add(new InvalidSetting(path, null, reason).Message);
             }
@@ -117,6 +123,15 @@ internal sealed class ConfigChecker(IParameterCatalog? catalog)
 
     private InvalidSetting? FindViolation(JsonNode? value, SettingSchema? schema, ImmutableArray<string> path)
     {
+        if (ConfigSize.IsOmitted(value))
+        {
+            return new InvalidSetting(
+                path,
+                null,
+                "is too large, so the agents do not read it. Shorten or remove it with haagentctl edit-config"
+            );
+        }
+
         var hasCheckedChildren = value is JsonObject && schema is { HasChildren: true };
         if (!IsValidText(path[^1]) || (!hasCheckedChildren && !HasValidTextAndDepth(value, MaxDepth)))
         {

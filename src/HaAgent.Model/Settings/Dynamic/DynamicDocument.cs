@@ -21,17 +21,33 @@ public static partial class DynamicDocument
     /// </returns>
     public static JsonObject? Parse(string json)
     {
+        using var document = Open(json);
+        return document?.RootElement is { ValueKind: JsonValueKind.Object } root ? ToNode(root)?.AsObject() : null;
+    }
+
+    /// <summary>Returns whether <see cref="Parse(string)"/> would succeed, without building the nodes.</summary>
+    public static bool IsObject(string json)
+    {
+        using var document = Open(json);
+        return document?.RootElement.ValueKind == JsonValueKind.Object;
+    }
+
+    /// <summary>Returns a document whose names and strings can all be decoded; null if the text is invalid.</summary>
+    internal static JsonDocument? Open(string json)
+    {
         try
         {
             var valid = EscapeRegex().Replace(json, escape => escape.Groups["lone"].Success ? @"\ufffd" : escape.Value);
-            using var document = JsonDocument.Parse(Encoding.UTF8.GetBytes(valid));
-            return JsonInput.ToNode(document.RootElement, ToScalar) as JsonObject;
+            return JsonDocument.Parse(Encoding.UTF8.GetBytes(valid));
         }
         catch (JsonException)
         {
             return null;
         }
     }
+
+    /// <summary>Copies a part of a document from <see cref="Open"/>.</summary>
+    internal static JsonNode? ToNode(JsonElement element) => JsonInput.ToNode(element, ToScalar);
 
     /// <inheritdoc cref="Parse(string)"/>
     public static JsonObject? Parse(JsonElement element) =>

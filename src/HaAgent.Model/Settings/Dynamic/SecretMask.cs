@@ -18,6 +18,9 @@ public static partial class SecretMask
     /// </summary>
     public const string Text = CredentialMask.Text;
 
+    /// <summary>The path is searched for each value, so everything below a longer one is masked as a whole.</summary>
+    private const int MaxPathLength = 512;
+
     private const RegexOptions AnyCase = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant;
 
     /// <summary>Returns a copy of the dynamic configuration with its secrets masked.</summary>
@@ -73,6 +76,7 @@ public static partial class SecretMask
         node switch
         {
             null => null,
+            _ when path.Sum(key => key.Length) > MaxPathLength => Text,
             JsonObject map => new JsonObject(
                 map.Select(pair => KeyValuePair.Create(pair.Key, Mask(pair.Value, path.Add(pair.Key))))
             ),
