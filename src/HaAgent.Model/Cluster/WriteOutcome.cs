@@ -15,7 +15,7 @@ public enum WriteOutcome
     Unknown,
 
     /// <summary>
-    /// The DCS rejected the write: it is out of space, or the agent's user lacks permission for the key.
+    /// The DCS rejected the write: it is out of space, the value is too large, or the user lacks permission.
     /// </summary>
     Denied,
 }

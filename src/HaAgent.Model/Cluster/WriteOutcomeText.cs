@@ -10,7 +10,8 @@ internal static class WriteOutcomeText
         {
             WriteOutcome.Written => "the key was written",
             WriteOutcome.Conflict => "the key or its lease has changed in the meantime",
-            WriteOutcome.Denied => "the DCS refused the write, because it is out of space or a permission is missing",
+            WriteOutcome.Denied =>
+                "the DCS refused the write, because it is out of space, the value is too large or a permission is missing",
             WriteOutcome.Unknown => "the DCS did not confirm the request",
             _ => throw new UnreachableException(),
         };

@@ -295,6 +295,7 @@ public sealed class ConsulLockTests(SharedConsul consul) : ConsulTestBase, IClas
 
         Assert.Equal(WriteOutcome.Denied, await a.WriteAsync(DcsRecord.History, new string(' ', 400_000)));
         Assert.Equal(1, a.CountMessages("limits.txn_max_req_len"));
+        Assert.Equal(1, a.CountMessages("524288"));
     }
 
     private async Task<string> CreateSessionAsync(string ttl)

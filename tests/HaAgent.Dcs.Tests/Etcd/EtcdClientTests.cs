@@ -154,6 +154,26 @@ public sealed class EtcdClientTests : IAsyncLifetime
         Assert.IsType<DcsReading.Available>(await client.ReadFreshAsync(Deadline, Cancellation));
     }
 
+    [Theory]
+    [InlineData(1_600_000)] // etcd's own check
+    [InlineData(3_000_000)] // The check of its gRPC library
+    public async Task NamesSizeAndLimit_WhenValueIsTooLarge(int bytes)
+    {
+        await using var server = await EtcdServers.StartAsync();
+        await using var client = CreateClient(server.Hosts);
+
+        var outcome = await client.WriteAsync(
+            DcsRecord.Config,
+            new('x', bytes),
+            expected: null,
+            Deadline,
+            Cancellation
+        );
+
+        Assert.Equal(WriteOutcome.Denied, outcome);
+        Assert.Matches($"request of {bytes / 1000}[0-9]{{3}} bytes exceeds .*1572864", client.LastFailure);
+    }
+
     /// <summary>Makes one attempt. It cannot time out on the stopped clock, and no time is left for a retry.</summary>
     private Task<DcsReading> ReadOnceAsync(EtcdOperatorDcs client) =>
         client

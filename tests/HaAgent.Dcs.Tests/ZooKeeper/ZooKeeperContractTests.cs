@@ -35,6 +35,22 @@ public sealed class ZooKeeperContractTests(SharedZooKeeper servers)
         });
 
     [Fact]
+    public Task NamesSizeAndLimit_WhenValueIsTooLarge() =>
+        TestAsync(async () =>
+        {
+            var a = StartAgent("a");
+
+            var outcome = await a.WriteAsync(DcsRecord.Config, new('x', 1_100_000), null, Deadline, Cancellation);
+
+            Assert.Equal(WriteOutcome.Denied, outcome);
+            Assert.Matches("1100000 bytes exceeds .*1048575", a.LastFailure);
+            Assert.Equal(
+                WriteOutcome.Written,
+                await a.WriteAsync(DcsRecord.Config, new('x', 1_047_000), null, Deadline, Cancellation)
+            );
+        });
+
+    [Fact]
     public Task ReportsNoRollback_WhenMemberNodeBecomesReadableAgain() =>
         TestAsync(async () =>
         {

@@ -114,7 +114,7 @@ internal sealed record ConsulError(ConsulErrorKind Kind, string Message)
             ),
             HttpStatusCode.RequestEntityTooLarge => new(
                 ConsulErrorKind.Rejected,
-                "the value is too large for one transaction; shorten it, or raise Consul's limits.txn_max_req_len and limits.kv_max_value_size"
+                $"the value is too large for one transaction ({quoted}); shorten it, or raise Consul's limits.txn_max_req_len and limits.kv_max_value_size"
             ),
             HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden => new(
                 ConsulErrorKind.Denied,

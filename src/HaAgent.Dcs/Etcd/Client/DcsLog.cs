@@ -26,6 +26,9 @@ internal static partial class DcsLog
     )]
     public static partial void WatchEnded(ILogger log, string prefix, string endpoint, string status);
 
+    [LoggerMessage(EventId = 3123, Level = LogLevel.Warning, Message = "etcd has rejected a write of {Key}: {Reason}")]
+    public static partial void WriteTooLarge(ILogger log, string key, string reason);
+
     [LoggerMessage(
         EventId = 3110,
         Level = LogLevel.Information,

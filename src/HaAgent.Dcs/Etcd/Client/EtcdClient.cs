@@ -138,6 +138,13 @@ internal sealed class EtcdClient(EtcdOptions options, EtcdConnection connection)
             async attempt =>
             {
                 var attemptReply = await connection.CallAsync(EtcdMethods.Txn, transaction, attempt);
+                if (EtcdErrors.IsTooLarge(attemptReply.Status))
+                {
+                    var refusal = EtcdErrors.RefuseSize(transaction.CalculateSize());
+                    DcsLog.WriteTooLarge(connection.Log, path, refusal.Message);
+                    return GrpcReply<TxnResponse>.Failed(refusal);
+                }
+
                 mayHaveCommitted |= !attemptReply.IsOk;
                 return attemptReply;
             },

@@ -60,6 +60,25 @@ internal static class EtcdErrors
     public static bool MayBeRefusalOfOneMember(GrpcStatus status) =>
         IsRefusal(status) && !status.Message.Contains("database space exceeded", StringComparison.Ordinal);
 
+    /// <summary>
+    /// Returns whether a request has exceeded <c>--max-request-bytes</c>. Only the text distinguishes etcd's error from
+    /// a missing login, and that of its gRPC library from a full database. The request has failed in either case.
+    /// </summary>
+    public static bool IsTooLarge(GrpcStatus status) =>
+        IsRefusal(status)
+        && (
+            status.Message.Contains("request is too large", StringComparison.Ordinal)
+            || status.Message.Contains("larger than max", StringComparison.Ordinal)
+        );
+
+    /// <summary>Returns a refusal that names the size and the limit. etcd does not report its limit.</summary>
+    public static GrpcStatus RefuseSize(int bytes) =>
+        new(
+            StatusCode.ResourceExhausted,
+            $"the request of {bytes} bytes exceeds etcd's --max-request-bytes, which is 1572864 by default",
+            GrpcOrigin.Server
+        );
+
     /// <summary>Returns whether <c>etcd grpc-proxy</c> has listed itself, which it does without a header.</summary>
     public static bool IsFromGrpcProxy(MemberListResponse? list) => list is { Header: null };
 

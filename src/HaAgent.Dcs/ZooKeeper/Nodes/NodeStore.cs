@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Records;
 using HaAgent.Dcs.Sessions;
@@ -94,8 +95,13 @@ internal sealed class NodeStore(ZooKeeperConnection connection, ZooKeeperSession
 
         // If an attempt got no response, it may have been applied. This is the listing on which it was based.
         KeyListing? unconfirmed = null;
-        return await connection.RetryAsync<WriteOutcome?>(call, () => session.RunAsync(call, AttemptAsync), ToOutcome)
-            ?? WriteOutcome.Unknown;
+        return await connection.RetryAsync(call, SendAsync, ToOutcome) ?? WriteOutcome.Unknown;
+
+        Task<WriteOutcome?> SendAsync()
+        {
+            RequireAcceptableSize(value, Cache.Current.Find(name)?.Value);
+            return session.RunAsync(call, AttemptAsync);
+        }
 
         bool IsAllowed(KeyListing listing)
         {
@@ -260,6 +266,24 @@ internal sealed class NodeStore(ZooKeeperConnection connection, ZooKeeperSession
         else if (code is not (ZooKeeperCode.Ok or ZooKeeperCode.NodeExists))
         {
             throw new ZooKeeperException(code);
+        }
+    }
+
+    /// <summary>
+    /// A server answers an oversized request by closing the connection, which also carries the renewals. A stored value
+    /// beyond the default limit shows that the servers have a higher one.
+    /// </summary>
+    private static void RequireAcceptableSize(string? value, string? stored)
+    {
+        const int DefaultLimit = 0xFFFFF;
+        const int RequestOverhead = 1024;
+        var bytes = Encoding.UTF8.GetByteCount(value ?? "");
+        if (bytes + RequestOverhead > DefaultLimit && Encoding.UTF8.GetByteCount(stored ?? "") <= DefaultLimit)
+        {
+            throw new ZooKeeperException(
+                ZooKeeperCode.BadArguments,
+                $"a request with a value of {bytes} bytes exceeds ZooKeeper's jute.maxbuffer, which is {DefaultLimit} by default"
+            );
         }
     }
 }
