@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Ctl.Errors;
 using HaAgent.Model.Settings;
@@ -6,40 +7,57 @@ using HaAgent.Model.Settings;
 namespace HaAgent.Ctl.Editing;
 
 /// <summary>Applies the <c>-s a.b.c=VALUE</c> and <c>-p name=VALUE</c> options of <c>edit-config</c>.</summary>
-internal static class SettingAssignment
+internal static partial class SettingAssignment
 {
     private static readonly string[] ParametersPath = ["postgresql", "parameters"];
 
     /// <summary>Applies one assignment to the configuration.</summary>
-    /// <exception cref="CtlException">The assignment has no <c>=</c>, or the value is not valid YAML.</exception>
+    /// <exception cref="CtlException">The assignment has no <c>=</c>, or its value is malformed.</exception>
     public static void Apply(JsonObject config, string assignment)
     {
-        var (path, value) = Split(assignment);
-        Set(config, JoinParameterName(path.Split('.')), value);
+        var (name, text) = Split(assignment);
+        var path = JoinParameterName(name.Split('.'));
+        Set(config, path, ParseValue(path, text));
     }
 
     /// <inheritdoc cref="Apply"/>
     public static void ApplyParameter(JsonObject config, string assignment)
     {
-        var (name, value) = Split(assignment);
-        Set(config, [.. ParametersPath, name], value);
+        var (name, text) = Split(assignment);
+        string[] path = [.. ParametersPath, name];
+        Set(config, path, ParseValue(path, text));
     }
 
-    private static (string Path, JsonNode? Value) Split(string assignment)
-    {
-        var equalsIndex = assignment.IndexOf('=', StringComparison.Ordinal);
-        if (equalsIndex < 0)
-        {
-            throw new CtlException($"Invalid parameter setting {assignment}");
-        }
+    private static (string Name, string Text) Split(string assignment) =>
+        assignment.Split('=', 2) is [var name, var text]
+            ? (name.Trim(), text)
+            : throw new CtlException($"Invalid parameter setting {assignment}");
 
+    /// <summary>
+    /// Reads the value as YAML, unless it is plain text that YAML would reject or cut short, such as a cron schedule or
+    /// a <c>log_line_prefix</c>.
+    /// </summary>
+    private static JsonNode? ParseValue(string[] path, string text)
+    {
+        var name = string.Join('.', path);
+        var setting = ClusterSchema.Dynamic.Find(path)?.Setting;
+        var takesText = setting?.Type.Kind == SettingKind.Text || setting?.Has(SettingTraits.ServerParameter) == true;
+        var isYaml = setting?.Type.Kind == SettingKind.Mapping || YamlSyntax().IsMatch(text);
         try
         {
-            return (assignment[..equalsIndex].Trim(), Yaml11.Parse(assignment[(equalsIndex + 1)..], assignment));
+            var value = Yaml11.Parse(text, name);
+            var isMisread = value is JsonObject or JsonArray ? takesText : DroppedText().IsMatch(text);
+            return isMisread && !isYaml ? text : value;
+        }
+        catch (ConfigurationException) when (!isYaml || (takesText && LeadingGroup().IsMatch(text)))
+        {
+            return text;
         }
         catch (ConfigurationException malformed)
         {
-            throw new CtlException($"Invalid parameter setting {assignment}: {malformed.Message}");
+            throw new CtlException(
+                $"Invalid parameter setting {malformed.Message} If the value is text, put it in single quotes that the shell keeps: \"{name}='text'\""
+            );
         }
     }
 
@@ -84,4 +102,16 @@ internal static class SettingAssignment
             config.Remove(key);
         }
     }
+
+    /// <summary>Matches a value that is meant as YAML: quoted, bracketed, tagged, or of several lines.</summary>
+    [GeneratedRegex("""\A\s*(['"\[{]|!!)|\n""")]
+    private static partial Regex YamlSyntax();
+
+    /// <summary>Matches what YAML would drop as an anchor, a tag, a directive, a marker or a comment.</summary>
+    [GeneratedRegex(@"\A\s*([&!|>#%]|---)|\s#")]
+    private static partial Regex DroppedText();
+
+    /// <summary>Matches text that continues after a closed quote or bracket, as in <c>"$user", public</c>.</summary>
+    [GeneratedRegex("""\A\s*("[^"]*"|\[[^\]]*\]).*\z""")]
+    private static partial Regex LeadingGroup();
 }
