@@ -151,7 +151,7 @@ public static class RestApiSchema
     );
 
     /// <summary>
-    /// Only Patroni uses it. The API has <see href="docs/reference/rest-api.md#limits">fixed limits</see>.
+    /// Only Patroni uses it. The API has <see href="docs/reference/limits.md#rest-api">fixed limits</see>.
     /// </summary>
     /// <value>ignored</value>
     public static readonly Setting ThreadPoolSize = Section.Optional("thread_pool_size", Integer(5), Lenient);

@@ -7,6 +7,7 @@ using HaAgent.Ctl.Editing;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Events;
 using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Interaction;
 using HaAgent.Diagnostics.Events;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
@@ -107,12 +108,7 @@ internal sealed class EditConfigCommand : CtlCommand
             );
         }
 
-        // patronictl stores any value.
-        if (!context.IsPatronictl)
-        {
-            await ChangeValidator.ValidateAsync(context, cluster, before, after);
-        }
-
+        await ChangeValidator.ValidateAsync(context, cluster, before, after);
         if (StoredConfig.AreEqual(before, after))
         {
             if (!args.Has(Quiet))
@@ -134,8 +130,8 @@ internal sealed class EditConfigCommand : CtlCommand
             await ChangeAnnouncement.SendAsync(context, cluster, RequestSubjects.ForConfig(after));
 
             // The write is conditional, so that it cannot undo a change that was made while the operator was editing.
-            var outcome = await context.Dcs.WriteAsync(DcsRecord.Config, JsonText.Compact(after), stored.Version);
-            ReportOutcome(context, outcome);
+            var json = JsonText.Compact(after);
+            ReportOutcome(context, await context.Dcs.WriteAsync(DcsRecord.Config, json, stored.Version), json);
         }
         else
         {
@@ -195,7 +191,7 @@ internal sealed class EditConfigCommand : CtlCommand
     }
 
     private static async Task<JsonObject> ReadFileAsync(CtlContext context, string file) =>
-        ParseMapping(await InputFile.ReadAsync(context, file), file == "-" ? "stdin" : file);
+        ParseMapping(await InputFile.ReadAsync(context, file, InputLimit.Configuration), file == "-" ? "stdin" : file);
 
     private static JsonObject ParseMapping(string text, string source) =>
         Yaml11.Parse(text, source) as JsonObject
@@ -218,7 +214,7 @@ internal sealed class EditConfigCommand : CtlCommand
         return await context.Prompts.ConfirmAsync("Apply these changes?");
     }
 
-    private static void ReportOutcome(CtlContext context, WriteOutcome outcome)
+    private static void ReportOutcome(CtlContext context, WriteOutcome outcome, string json)
     {
         switch (outcome)
         {
@@ -230,9 +226,7 @@ internal sealed class EditConfigCommand : CtlCommand
             case WriteOutcome.Unknown:
                 throw new CtlException("The DCS did not confirm the change. Check with show-config, then try again.");
             case WriteOutcome.Denied:
-                throw new CtlException(
-                    "The DCS rejected the change: the DCS is out of space, or the DCS user or ACL token may not write the config key."
-                );
+                throw new CtlException(ConfigDocument.DescribeDenial(json, context.Dcs.LastFailure));
             default:
                 throw new UnreachableException();
         }

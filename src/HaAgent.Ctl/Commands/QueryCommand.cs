@@ -2,6 +2,7 @@ using System.Diagnostics;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Interaction;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Output;
 using HaAgent.Ctl.Sql;
@@ -112,7 +113,7 @@ internal sealed class QueryCommand : CtlCommand
 
         var password = args.Has(Password) ? await context.Prompts.AskSecretAsync("Password") : null;
         var cluster = await context.Dcs.ReadAsync();
-        var sql = args.GetText(Command) ?? await InputFile.ReadAsync(context, args.GetText(File)!);
+        var sql = args.GetText(Command) ?? await InputFile.ReadAsync(context, args.GetText(File)!, InputLimit.Sql);
 
         // Like patronictl, choose the member only once, even if the query is repeated.
         var target = FindTarget(args, cluster, role, member, password) is { } found

@@ -27,6 +27,9 @@ internal sealed class ClusterDcs(IOperatorDcs dcs, TimeProvider clock, Cancellat
     /// <inheritdoc cref="IOperatorDcs.Name"/>
     public string Name => dcs.Name;
 
+    /// <inheritdoc cref="IOperatorDcs.LastFailure"/>
+    public string LastFailure => dcs.LastFailure;
+
     private bool HaveCredentialsChanged => _credentialsVersion != CredentialFiles.Shared.Version;
 
     private Instant Deadline => Instant.Now(clock) + RequestTimeout;

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.Configuration.Dynamic;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
@@ -6,6 +7,7 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
+using HaAgent.Platform.Http;
 
 namespace HaAgent.Ctl.Editing;
 
@@ -14,13 +16,16 @@ namespace HaAgent.Ctl.Editing;
 /// </summary>
 internal static class ChangeValidator
 {
+    private const string CheckYourself = "If the rules admit the agents and replication, use --force.";
+    private const int MaxReasonLength = 200;
+
     private static readonly TimeSpan MemberTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Rejects invalid values in the change. An invalid setting that the change does not touch causes a warning, not an
-    /// error.
+    /// Rejects the faults that the change introduces. An invalid setting that the change does not touch causes a
+    /// warning, not an error.
     /// </summary>
-    /// <exception cref="CtlException">The change sets an invalid value.</exception>
+    /// <exception cref="CtlException">The change is refused.</exception>
     public static async Task ValidateAsync(
         CtlContext context,
         ClusterState cluster,
@@ -28,21 +33,27 @@ internal static class ChangeValidator
         JsonObject after
     )
     {
-        CheckResumedArchiving(context, before, after);
-        if (FailoverSchema.FindTakeoverRefusal(before, after, context.Dcs.Name) is { } refusal)
+        var change = new ConfigChange(before, after);
+        if (change.FindDanger() is { } danger)
         {
-            throw CreateRejection(refusal);
+            throw CreateRejection(danger);
+        }
+
+        // patronictl stores any value.
+        if (context.IsPatronictl)
+        {
+            return;
+        }
+
+        CheckResumedArchiving(context, before, after);
+        if (change.FindInvalidValues(context.Dcs.Name) is { } invalid)
+        {
+            throw CreateRejection(invalid);
         }
 
         var changes = DynamicDocument.CreatePatch(before, after);
         var validated = CheckedConfig.Validate(after);
-        var invalid = validated.Invalid.ToLookup(setting => setting.IsTouchedBy(changes));
-        if (invalid[true].Any())
-        {
-            throw CreateRejection(string.Join('\n', invalid[true].Select(setting => setting.Message)));
-        }
-
-        foreach (var setting in invalid[false])
+        foreach (var setting in validated.Invalid)
         {
             context.Log.Warning($"The configuration still has an invalid setting: {setting.Message}");
         }
@@ -79,31 +90,56 @@ internal static class ChangeValidator
         );
 
     /// <summary>
-    /// Asks every member, because users and addresses are local settings. A member that does not respond must not
-    /// prevent a correction, so it is ignored.
+    /// Asks every member, because users and addresses are local settings. A check that could not run has not passed.
+    /// With <c>--force</c> it is only a warning, so that a lockout can be corrected while the members are down.
     /// </summary>
     private static async Task CheckLockoutsAsync(CtlContext context, ClusterState cluster, JsonObject settings)
     {
-        var body = new JsonObject { ["postgresql"] = settings };
-        foreach (var member in MemberSelection.LeaderFirst(cluster).Where(member => member.RunsHaAgent))
+        if (cluster.Members.IsEmpty)
         {
-            var response = await context.Api.SendAsync(HttpMethod.Post, member, "check-hba", body, MemberTimeout);
+            RequireForce(context, "postgresql.pg_hba could not be checked, because no member is up", CheckYourself);
+        }
 
-            // Only 422 means that the member has checked the rules and found a lockout.
-            if (response.Status != 422)
+        var body = new JsonObject { ["postgresql"] = settings };
+        foreach (var member in MemberSelection.LeaderFirst(cluster))
+        {
+            var response = member.RunsHaAgent
+                ? await context.Api.SendAsync(HttpMethod.Post, member, "check-hba", body, MemberTimeout)
+                : null;
+            if (response?.Status == 422)
             {
-                continue;
+                RequireForce(
+                    context,
+                    $"postgresql.pg_hba on {member.Name}: {response.Text.TrimEnd()}",
+                    "The list replaces the whole file. Add the rules, or use --force."
+                );
             }
-
-            var problem = $"postgresql.pg_hba on {member.Name}: {response.Text.TrimEnd()}";
-            if (!context.IsForced)
+            else if (response?.Status != 200)
             {
-                throw CreateRejection($"{problem}. The list replaces the whole file. Add the rules, or use --force.");
+                var reason = response is null ? "it does not run HaAgent" : DescribeFailure(response);
+                RequireForce(
+                    context,
+                    $"postgresql.pg_hba could not be checked on {member.Name} ({reason})",
+                    CheckYourself
+                );
             }
-
-            context.Log.Warning(problem);
         }
     }
+
+    private static void RequireForce(CtlContext context, string problem, string advice)
+    {
+        if (!context.IsForced)
+        {
+            throw CreateRejection($"{problem}. {advice}");
+        }
+
+        context.Log.Warning(problem);
+    }
+
+    private static string DescribeFailure(MemberReply response) =>
+        response.Status is { } code
+            ? $"status code={code} {PrintableText.Excerpt(response.Text.TrimEnd(), MaxReasonLength)}".TrimEnd()
+            : response.Text;
 
     /// <summary>
     /// Requires <c>--force</c> before a copy of a cluster archives WAL, possibly to its source's archive.
@@ -194,8 +230,7 @@ internal static class ChangeValidator
                 case 422:
                     throw CreateRejection(response.Text.TrimEnd());
                 default:
-                    var problem = response.Status is { } code ? $"status code={code}" : response.Text;
-                    failures.Add($"{member.Name}: {problem}");
+                    failures.Add($"{member.Name}: {DescribeFailure(response)}");
                     break;
             }
         }

@@ -28,11 +28,12 @@ internal static class ConfigPatch
         await ChangeValidator.ValidateAsync(context, cluster, before, after);
         await ChangeAnnouncement.SendAsync(context, cluster, RequestSubjects.ForConfig(after));
 
-        return await context.Dcs.WriteAsync(DcsRecord.Config, JsonText.Compact(after), stored.Version) switch
+        var json = JsonText.Compact(after);
+        return await context.Dcs.WriteAsync(DcsRecord.Config, json, stored.Version) switch
         {
             WriteOutcome.Written => null,
             WriteOutcome.Conflict => "the configuration was changed concurrently. Try again.",
-            WriteOutcome.Denied => "the DCS is out of space, or the DCS user or ACL token may not write the config key",
+            WriteOutcome.Denied => ConfigDocument.DescribeDenial(json, context.Dcs.LastFailure),
             WriteOutcome.Unknown => "the DCS did not confirm the change. Run show-config to check the result.",
             _ => throw new UnreachableException(),
         };

@@ -2,6 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Interaction;
 using HaAgent.Platform.Linux;
 
 namespace HaAgent.Ctl.Editing;
@@ -28,7 +29,7 @@ internal static class ExternalEditor
                 await RunAsync(editor, file, context.Cancellation);
             }
 
-            return await File.ReadAllTextAsync(file, context.Cancellation);
+            return InputLimit.Configuration.ReadFile(file);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

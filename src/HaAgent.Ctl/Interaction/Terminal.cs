@@ -25,14 +25,14 @@ internal sealed class Terminal(
     /// cancellation this method returns, but that thread stays blocked in the read.
     /// </remarks>
     public Task<string?> ReadLineAsync(CancellationToken cancellationToken) =>
-        Task.Run(input.ReadLine, CancellationToken.None).WaitAsync(cancellationToken);
+        Task.Run(ReadLine, CancellationToken.None).WaitAsync(cancellationToken);
 
     /// <summary>Like <see cref="ReadLineAsync"/>, but without echo if the input is a terminal.</summary>
     public Task<string?> ReadSecretAsync(CancellationToken cancellationToken) =>
-        Task.Run(readSecret ?? input.ReadLine, CancellationToken.None).WaitAsync(cancellationToken);
+        Task.Run(readSecret ?? ReadLine, CancellationToken.None).WaitAsync(cancellationToken);
 
-    public Task<string> ReadToEndAsync(CancellationToken cancellationToken) =>
-        Task.Run(input.ReadToEnd, CancellationToken.None).WaitAsync(cancellationToken);
+    public Task<string> ReadToEndAsync(InputLimit limit, CancellationToken cancellationToken) =>
+        Task.Run(() => limit.ReadToEnd(input, "stdin"), CancellationToken.None).WaitAsync(cancellationToken);
 
     /// <summary>Clears the screen if the output is a terminal.</summary>
     public void Clear()
@@ -42,4 +42,7 @@ internal sealed class Terminal(
             Out.Write(EraseScreen + MoveToTopLeft);
         }
     }
+
+    /// <remarks>A terminal limits the length of a line itself, and only its own method lets the user edit it.</remarks>
+    private string? ReadLine() => readSecret is null ? InputLimit.Answer.ReadLine(input) : input.ReadLine();
 }

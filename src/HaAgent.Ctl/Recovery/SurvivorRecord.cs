@@ -1,6 +1,7 @@
 using HaAgent.Configuration.Local;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Interaction;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
@@ -72,7 +73,7 @@ internal static class SurvivorRecord
         try
         {
             return paths.Where(File.Exists).MaxBy(File.GetLastWriteTimeUtc) is { } path
-                ? (SidecarPaths.Describe(path, dataDirectory, Name), File.ReadAllText(path))
+                ? (SidecarPaths.Describe(path, dataDirectory, Name), InputLimit.NodeRecord.ReadFile(path))
                 : (SidecarPaths.Describe(paths[0], dataDirectory, Name), DirectoryAttribute.Read(dataDirectory, Name));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -20,6 +20,30 @@ public class ChangeValidatorTests
     }
 
     [Theory]
+    [InlineData("haagentctl", "--apply")]
+    [InlineData("haagentctl", "--replace")]
+    [InlineData("patronictl", "--apply")]
+    public async Task RefusesDangerousChange_EvenWithForce(string program, string option)
+    {
+        (string Yaml, string Message)[] changes =
+        [
+            ("synchronous_mode_strict: true", "Set synchronous_mode to on or quorum"),
+            ($"x: {new string('y', 1_000_000)}", "bytes, and the limit is 786,432"),
+            ($"x: [{string.Join(',', Enumerable.Range(0, 20_000))}]", "values, and the limit is 20,000"),
+        ];
+        foreach (var (yaml, message) in changes)
+        {
+            var cluster = SampleClusters.ThreeMembers();
+            var ctl = new InProcessCtl(cluster) { ProgramName = program, Input = yaml };
+
+            var result = await ctl.RunAsync("edit-config", "batman", "--force", option, "-");
+
+            Assert.Equal((1, 0), (result.ExitCode, cluster.Writes));
+            Assert.Contains(message, result.Error, Ordinal);
+        }
+    }
+
+    [Theory]
     [InlineData("fast", "ttl=60", true)]
     [InlineData("fast", "failsafe_mode=false", true)]
     [InlineData("fast", "failsafe_mode=true", false)]

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using HaAgent.Configuration.Dynamic;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Diagnostics.Events;
 using HaAgent.Hosting.Rest.AccessControl;
@@ -7,7 +8,6 @@ using HaAgent.Hosting.Rest.Http;
 using HaAgent.Hosting.Rest.Parsing;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
-using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.Configuration.Preflight;
@@ -100,7 +100,7 @@ internal sealed class ConfigEndpoints(
         {
             WriteOutcome.Written => access.CreateResponse(merged),
             WriteOutcome.Conflict => HttpReply.Text(409, "The configuration was changed concurrently. Try again"),
-            WriteOutcome.Unknown or WriteOutcome.Denied => HttpReply.Text(503, Unconfirmed),
+            WriteOutcome.Unknown or WriteOutcome.Denied => HttpReply.Text(503, DescribeFailure(outcome, merged)),
             _ => throw new UnreachableException(),
         };
     }
@@ -119,10 +119,12 @@ internal sealed class ConfigEndpoints(
             return refusal;
         }
 
-        var isStored =
-            JsonNode.DeepEquals(stored, proposed)
-            || await WriteAsync(request, proposed, version, deadline) == WriteOutcome.Written;
-        return isStored ? access.CreateResponse(proposed) : HttpReply.Text(502, Unconfirmed);
+        var outcome = JsonNode.DeepEquals(stored, proposed)
+            ? WriteOutcome.Written
+            : await WriteAsync(request, proposed, version, deadline);
+        return outcome == WriteOutcome.Written
+            ? access.CreateResponse(proposed)
+            : HttpReply.Text(502, DescribeFailure(outcome, proposed));
     }
 
     /// <remarks>An invalid configuration gets 422, which distinguishes it from a malformed request.</remarks>
@@ -140,7 +142,9 @@ internal sealed class ConfigEndpoints(
         }
 
         var invalid = CheckedConfig.Validate(document, catalog: catalog).Invalid;
-        return CreateRejection(422, invalid) ?? HttpReply.Text(200, "The configuration is valid");
+        return invalid.IsEmpty
+            ? HttpReply.Text(200, "The configuration is valid")
+            : HttpReply.Text(422, string.Join('\n', invalid.Select(setting => setting.Message)));
     }
 
     private HttpReply CheckHba(HttpRequest request)
@@ -156,16 +160,16 @@ internal sealed class ConfigEndpoints(
     /// </summary>
     private HttpReply? Validate(JsonObject? stored, JsonObject document)
     {
-        var dcsName = (dcs as IAgentDcs)?.Name ?? "";
-        if (FailoverSchema.FindTakeoverRefusal(stored ?? [], document, dcsName) is { } refusal)
-        {
-            return HttpReply.Text(400, refusal);
-        }
-
-        var changes = DynamicDocument.CreatePatch(stored ?? [], document);
-        var invalid = CheckedConfig.Validate(document, catalog: validator.Catalog).Invalid;
-        return CreateRejection(400, [.. invalid.Where(setting => setting.IsTouchedBy(changes))]);
+        var change = new ConfigChange(stored ?? [], document);
+        var refusal = change.FindDanger()
+            ?? change.FindInvalidValues((dcs as IAgentDcs)?.Name ?? "", validator.Catalog);
+        return refusal is null ? null : HttpReply.Text(400, refusal);
     }
+
+    private string DescribeFailure(WriteOutcome outcome, JsonObject config) =>
+        outcome == WriteOutcome.Denied
+            ? ConfigDocument.DescribeDenial(JsonText.Compact(config), (dcs as IAgentDcs)?.LastFailure ?? "")
+            : Unconfirmed;
 
     private Task<WriteOutcome> WriteAsync(HttpRequest request, JsonObject config, DcsVersion? version, Instant deadline)
     {
@@ -188,7 +192,4 @@ internal sealed class ConfigEndpoints(
 
     private static JsonObject? ParseStored(ClusterState cluster) =>
         cluster.Config is { } config ? DynamicDocument.Parse(config.Json) : null;
-
-    private static HttpReply? CreateRejection(int code, IReadOnlyList<InvalidSetting> invalid) =>
-        invalid.Count == 0 ? null : HttpReply.Text(code, string.Join('\n', invalid.Select(setting => setting.Message)));
 }

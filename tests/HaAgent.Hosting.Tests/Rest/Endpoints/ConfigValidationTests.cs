@@ -40,6 +40,46 @@ public class ConfigValidationTests
     }
 
     [Theory]
+    [InlineData("PATCH", """{"ttl":30}""", """{"synchronous_mode_strict":true}""", 400)]
+    [InlineData("PUT", """{"synchronous_mode":true}""", """{"synchronous_mode_strict":"on"}""", 400)]
+    [InlineData("PATCH", """{"ttl":30}""", """{"synchronous_mode":"quorum","synchronous_mode_strict":true}""", 200)]
+    [InlineData("PATCH", """{"synchronous_mode":true}""", """{"synchronous_mode_strict":true}""", 200)]
+    [InlineData(
+        "PATCH",
+        """{"synchronous_mode":true,"synchronous_mode_strict":true}""",
+        """{"synchronous_mode":false}""",
+        200
+    )]
+    [InlineData("PATCH", """{"synchronous_mode_strict":true}""", """{"pause":true}""", 200)]
+    [InlineData("PUT", """{"synchronous_mode_strict":true}""", """{"synchronous_mode_strict":true,"ttl":40}""", 200)]
+    public async Task RefusesOnlyAChangeThatIntroducesAFault(string method, string stored, string body, int code)
+    {
+        await using var api = await StartAsync(catalog: null);
+        api.Dcs.SetConfig(stored);
+
+        Assert.Equal(code, (await api.SendBodyAsync(method, "/config", body)).Code);
+        Assert.Equal(code == 200, api.Dcs.Writes.Count > 0);
+    }
+
+    [Theory]
+    [InlineData(0, 1_000_000, 400)]
+    [InlineData(500_000, 500_000, 400)]
+    [InlineData(1_200_000, 5_000, 400)]
+    [InlineData(0, 700_000, 200)]
+    [InlineData(786_420, 100, 200)]
+    [InlineData(1_200_000, 100, 200)]
+    public async Task RefusesGrowthBeyondTheLimit_ExceptForASmallChange(int storedBytes, int addedBytes, int code)
+    {
+        await using var api = await StartAsync(catalog: null);
+        api.Dcs.SetConfig($$"""{"x":"{{new string('x', storedBytes)}}"}""");
+
+        var response = await api.SendBodyAsync("PATCH", "/config", $$"""{"y":"{{new string('y', addedBytes)}}"}""");
+
+        Assert.Equal(code, response.Code);
+        Assert.Equal(code == 200, api.Dcs.Writes.Count > 0);
+    }
+
+    [Theory]
     [InlineData(true, InvalidWorkMem, 422)]
     [InlineData(true, """{"postgresql":{"parameters":{"work_mem":"1MB"}}}""", 200)]
     [InlineData(false, InvalidWorkMem, 503)]
