@@ -115,6 +115,7 @@ nav:
       - Metrics: reference/metrics.md
       - Logging: reference/logs.md
       - Findings: reference/findings.md
+      - Limits: reference/limits.md
       - Versions: reference/versions.md
       - Benchmarks: reference/benchmarks.md
       - Glossary: reference/glossary.md
