@@ -325,7 +325,7 @@ public static class ReasonText
             ShutdownComplete => "the shutdown is complete",
 
             // Write gate (the checks before a server becomes writable), and rollback of the DCS
-            ReadingWalEnd => "reading the end of the local WAL before starting PostgreSQL",
+            ReadingWalEnd => "reading the end of the local WAL",
             WriteGatePollingMembers => "polling the other members before becoming primary",
             WriteGateRequiresPromotion =>
                 $"starting as a standby, to be promoted to a new timeline, because {facts.Text}",

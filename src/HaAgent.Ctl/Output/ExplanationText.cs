@@ -53,7 +53,7 @@ internal sealed class ExplanationText(bool useColor)
         return _report.ToString();
     }
 
-    /// <summary>A weakness of the setup is only named, unless it makes a command refuse.</summary>
+    /// <summary>Other findings are only listed by name. A slot that is not permanent blocks a switchover.</summary>
     private static bool IsShownInFull(Finding finding) =>
         finding.IsFault || finding.Kind == FindingCatalog.SlotNotPermanent;
 

@@ -134,7 +134,7 @@ public static class ClusterSources
         return Observation.Create($"{names} would take over and {loss}", age, MaxForecastAge);
     }
 
-    /// <summary>An observation states the loss itself. The mode is known even if the successor is not.</summary>
+    /// <summary>Adds what an asynchronous failover can lose, even if its successor could not be predicted.</summary>
     private static SourceReading WithAsynchronousLoss(ClusterSurvey survey, SourceReading failover) =>
         failover is NotObserved gap && survey.Settings is { Sync.Mode: SyncMode.Off, Standby: null }
             ? gap with

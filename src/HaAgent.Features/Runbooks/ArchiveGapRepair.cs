@@ -143,7 +143,7 @@ internal sealed class ArchiveGapRepair(
             return backups is [] && await tool.IsStanzaMissingAsync(cancellationToken) ? null : Survey.Complete;
         }
 
-        // SettleTime replaces the judgment's own allowance for a former primary that is still archiving.
+        // Count recent segments as missing too. The caller waits for a former primary that may still archive them.
         var expected = await RepositoryReader.AskServerAsync(context, Timeline.Unknown, cancellationToken);
         var reader = new RepositoryReader(context, tool, backups, expected with { RecentSince = null });
         var usable = await reader

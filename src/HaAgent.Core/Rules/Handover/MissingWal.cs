@@ -62,6 +62,13 @@ internal static class MissingWal
         return isClean && IsCurrentPrimary(view) ? directory.Checkpoint : null;
     }
 
+    /// <summary>Releases the lock, and records a clean stop if there was one and the disk is not faulty.</summary>
+    public static Decision.ReleaseLock ReleaseAfterStop(NodeView view, TimeSpan abstainFor, ReasonId reason)
+    {
+        var checkpoint = view.State.WriteHealth.HasFault ? null : GetShutdownCheckpoint(view);
+        return new(checkpoint?.Lsn ?? Lsn.Unknown, abstainFor, reason) { IsCleanStop = checkpoint is not null };
+    }
+
     /// <summary>
     /// Returns whether this node has held the lock ever since its server ran as primary, with the same data.
     /// </summary>

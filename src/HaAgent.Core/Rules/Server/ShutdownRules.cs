@@ -89,11 +89,7 @@ internal static class ShutdownRules
             return null;
         }
 
-        var checkpoint = view.State.WriteHealth.HasFault ? null : MissingWal.GetShutdownCheckpoint(view);
-        return new ReleaseLock(checkpoint?.Lsn ?? Lsn.Unknown, TimeSpan.MaxValue, ReasonId.ShutdownReleasingLock)
-        {
-            IsCleanStop = checkpoint is not null,
-        };
+        return MissingWal.ReleaseAfterStop(view, TimeSpan.MaxValue, ReasonId.ShutdownReleasingLock);
     }
 
     private static Decision? WaitForSyncRelease(NodeView view) =>

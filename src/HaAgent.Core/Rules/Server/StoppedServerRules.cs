@@ -91,12 +91,8 @@ internal static class StoppedServerRules
         }
 
         // The operator may also have stopped the replicas, and may start them first.
-        var checkpoint = canReadDisk ? MissingWal.GetShutdownCheckpoint(view) : null;
-        return new ReleaseLock(checkpoint?.Lsn ?? Lsn.Unknown, view.Settings.LoopWait, ReasonId.PauseReleaseNotRunning)
-        {
-            IsCleanStop = checkpoint is not null,
-            MayContinueTimeline = true,
-        };
+        var release = MissingWal.ReleaseAfterStop(view, view.Settings.LoopWait, ReasonId.PauseReleaseNotRunning);
+        return release with { MayContinueTimeline = true };
     }
 
     private static Decision? WaitIfPaused(NodeView view) =>

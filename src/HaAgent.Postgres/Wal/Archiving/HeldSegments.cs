@@ -104,7 +104,17 @@ internal sealed class HeldSegments : IDisposable
         }
     }
 
-    public void Dispose() => _timer.Dispose();
+    public void Dispose()
+    {
+        _timer.Dispose();
+
+        // A check may hold the lock while the disk hangs, which must not delay the exit of the agent.
+        if (_gate.TryEnter())
+        {
+            Release();
+            _gate.Exit();
+        }
+    }
 
     private void Check()
     {
