@@ -447,7 +447,8 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         var backendCheck = new JoinCheckRunner(_dcs, hasPredecessor, context);
         return new ClusterJoinCheck(_dcs, backendCheck, _postgres, nameCheck, _rest, context)
         {
-            CacheConflict = _settings.CacheConflict,
+            NewClusterObstacle = _settings.NewClusterObstacle,
+            Configuration = _options.Local,
         };
     }
 

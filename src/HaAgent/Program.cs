@@ -145,6 +145,11 @@ internal static class Program
             HostLog.Notice(log.CreateLogger("HaAgent.Configuration"), notice);
         }
 
+        foreach (var mistake in options.Local.Mistakes)
+        {
+            HostLog.FileMistake(log.CreateLogger("HaAgent.Configuration"), mistake);
+        }
+
         try
         {
             int exitCode;
@@ -180,10 +185,25 @@ internal static class Program
         bool mayAdoptServer
     )
     {
-        var environment = ProcessEnvironment.Capture();
-        var local = LocalConfiguration.Load(arguments.ConfigPath, environment, AgentSchema.Local);
+        var local = LocalConfiguration.Load(arguments.ConfigPath, ProcessEnvironment.Capture(), AgentSchema.Local);
+        try
+        {
+            return await CheckOptionsAsync(local, mayAdoptServer);
+        }
+        catch (ConfigurationException e)
+        {
+            // A setting may be missing only because a second section has discarded it.
+            throw e.WithCauses(local.Mistakes);
+        }
+    }
+
+    private static async Task<(AgentOptions Options, IEnumerable<string> Notices)> CheckOptionsAsync(
+        LocalConfiguration local,
+        bool mayAdoptServer
+    )
+    {
         var notices = await StartupCheck.RunAsync(local, CancellationToken.None);
-        var options = AgentOptions.Load(local, environment);
+        var options = AgentOptions.Load(local, local.GetEnvironment());
         var problems = await PostgresPreflight.CheckAsync(
             options.Postgres,
             options.Bootstrap.Dcs,

@@ -29,7 +29,7 @@ public sealed class CtlConfiguration(JsonObject root, ImmutableArray<string> war
     /// </summary>
     public JsonObject Root { get; } = root;
 
-    /// <summary>One message for each unknown key and invalid environment variable.</summary>
+    /// <summary>One message for each mistake, unknown key and invalid environment variable.</summary>
     public ImmutableArray<string> Warnings { get; } = warnings;
 
     /// <summary>Loads the configuration file, and then applies the environment variables and the DCS URL.</summary>
@@ -65,15 +65,9 @@ public sealed class CtlConfiguration(JsonObject root, ImmutableArray<string> war
             throw invalid.Error;
         }
 
-        var root = LocalConfiguration.MergeSources(path, overlay, schema);
-        ConfigurationFiles.RejectNulCharacters(root);
-        LegacySettings.Upgrade(root);
-        var warnings = new UnknownKeyCheck(schema, root).Run(overlay.Unknown, UsedSections);
-        if (schema.FindErrors(root).FirstOrDefault(error => IsUsed(error.Setting!)) is { } first)
-        {
-            throw first;
-        }
-
+        var sources = ConfigurationSources.Read(path, overlay, schema);
+        var root = sources.Root;
+        var warnings = Check(sources, overlay, schema);
         if (!string.IsNullOrEmpty(dcsUrl))
         {
             DcsUrl.Parse(dcsUrl).ApplyTo(root);
@@ -83,6 +77,24 @@ public sealed class CtlConfiguration(JsonObject root, ImmutableArray<string> war
             root,
             [.. variableErrors.Select(variableError => variableError.Error.Message), .. warnings]
         );
+    }
+
+    /// <summary>Returns the warnings. A mistake is only one of them, so that the operator can act in an emergency.</summary>
+    private static List<string> Check(ConfigurationSources sources, EnvironmentOverlay overlay, SettingSchema schema)
+    {
+        try
+        {
+            ConfigurationFiles.RejectNulCharacters(sources.Root);
+            LegacySettings.Upgrade(sources.Root);
+            var unknownKeys = new UnknownKeyCheck(schema, sources).Run(overlay.Unknown, UsedSections);
+            return schema.FindErrors(sources.Root).FirstOrDefault(error => IsUsed(error.Setting!)) is { } first
+                ? throw first
+                : [.. sources.YamlMistakes, .. UnquotedSecretCheck.FindMistakes(schema, sources), .. unknownKeys];
+        }
+        catch (ConfigurationException error)
+        {
+            throw error.WithCauses(sources.YamlMistakes);
+        }
     }
 
     /// <summary>Returns the paths that are searched, in order, if no file is specified.</summary>

@@ -23,23 +23,25 @@ internal static class ConfigurationFiles
 
     public static bool Exists(string path) => File.Exists(path) || Directory.Exists(path);
 
-    public static JsonObject Read(string path, SettingSchema schema)
+    public static ConfigurationSources Read(string path, SettingSchema schema)
     {
         if (Directory.Exists(path))
         {
+            var documents = Array.ConvertAll(ListYamlFiles(path), file => ReadFile(file, schema));
             var merged = new JsonObject();
-            foreach (var file in ListYamlFiles(path))
+            foreach (var document in documents)
             {
-                MergePatch.Apply(merged, ReadFile(file, schema));
+                MergePatch.Apply(merged, document.Root!.AsObject());
             }
 
-            return merged;
+            return new(merged, documents);
         }
 
         // The error message is Patroni's wording.
-        return FileAccessChecks.IsRegularFile(path)
+        var only = FileAccessChecks.IsRegularFile(path)
             ? ReadFile(path, schema)
             : throw new ConfigurationException("invalid config path");
+        return new(only.Root!.AsObject(), [only]);
     }
 
     /// <summary>
@@ -80,7 +82,7 @@ internal static class ConfigurationFiles
         }
     }
 
-    private static JsonObject ReadFile(string file, SettingSchema schema)
+    private static YamlDocument ReadFile(string file, SettingSchema schema)
     {
         string text;
         try
@@ -103,19 +105,22 @@ internal static class ConfigurationFiles
     /// Parses the text of a configuration. <paramref name="source"/> identifies the source in error messages.
     /// </summary>
     /// <exception cref="ConfigurationException">The YAML is malformed, or its root is not a map.</exception>
-    public static JsonObject Parse(string text, string source, SettingSchema schema) =>
-        Yaml11.Parse(text, source, (name, earlier, later) => CheckRepeatedSection(schema, name, earlier, later))
-            as JsonObject
-        ?? throw new ConfigurationException($"invalid config file {source}");
+    public static YamlDocument Parse(string text, string source, SettingSchema schema)
+    {
+        var document = Yaml11.Read(text, source, RequireProtectionsKept);
+        return document.Root is JsonObject
+            ? document
+            : throw new ConfigurationException($"invalid config file {source}").WithCauses(document.Mistakes);
 
-    /// <summary>YAML keeps only the last of two sections with the same name.</summary>
-    private static void CheckRepeatedSection(SettingSchema schema, string name, JsonNode? earlier, JsonNode? later) =>
-        ProtectiveSetting.RequireKept(
-            schema,
-            new JsonObject { [name] = earlier?.DeepClone() },
-            new JsonObject { [name] = later?.DeepClone() },
-            $"has no effect, because a second {name} section replaces this one. Merge the two sections."
-        );
+        // Unlike other mistakes, the loss of a security setting also stops a member of an existing cluster.
+        void RequireProtectionsKept(string name, JsonNode? earlier, JsonNode? later, long line) =>
+            ProtectiveSetting.RequireKept(
+                schema,
+                new JsonObject { [name] = earlier?.DeepClone() },
+                new JsonObject { [name] = later?.DeepClone() },
+                $"has no effect, because a second {name} section ({source}, line {line}) replaces this one. Merge the two sections."
+            );
+    }
 
     private static byte[] ReadBytes(string file)
     {

@@ -165,11 +165,10 @@ internal sealed record EnvironmentOverlay(
             SettingKind.Integer => JsonValue.Create(ValueParsers.ParseInteger(text)),
             SettingKind.Boolean => JsonValue.Create(ValueParsers.ParseBool(text)),
             // A log format with attributes such as %(message)s is one string.
-            SettingKind.List when !text.Contains("%(", StringComparison.Ordinal) => Yaml11.Parse(
-                text[0] == '-' || text.Contains('[') ? text : $"[{text}]",
-                variable.Name
-            ) as JsonArray,
-            SettingKind.Mapping => Yaml11.Parse(text[0] == '{' ? text : $"{{{text}}}", variable.Name) as JsonObject,
+            SettingKind.List when !text.Contains("%(", StringComparison.Ordinal) => Yaml11
+                .Read(text[0] == '-' || text.Contains('[') ? text : $"[{text}]", variable.Name)
+                .Root as JsonArray,
+            SettingKind.Mapping => Yaml11.Read(text[0] == '{' ? text : $"{{{text}}}", variable.Name).Root as JsonObject,
             _ => JsonValue.Create(text),
         };
 }

@@ -34,6 +34,12 @@ internal static class LegacySettings
         }
     }
 
+    /// <summary>Returns the legacy paths of a user's setting, in the order of their precedence.</summary>
+    public static IEnumerable<string> GetOldPaths(string path) =>
+        path.Split('.') is ["postgresql", "authentication", var user, var key]
+            ? UserSections.Where(pair => pair.User == user).Select(pair => $"postgresql.{pair.Old}.{key}").Reverse()
+            : [];
+
     private static void UpgradePostgresSection(JsonObject root, JsonObject postgresql)
     {
         if (!root.ContainsKey("name") && postgresql["name"] is { } name)

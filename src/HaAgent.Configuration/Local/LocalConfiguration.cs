@@ -41,6 +41,15 @@ public sealed record LocalConfiguration
     /// <summary>Warnings from loading, to be logged once logging has been configured.</summary>
     public required ImmutableArray<string> Warnings { get; init; }
 
+    /// <summary>
+    /// One message for each place at which the files are well formed, but cannot mean what their author intended.
+    /// </summary>
+    /// <remarks>
+    /// A mistake stops the validation, a reload and a new member. It must not stop the other members, because their
+    /// cluster may have run with such a file for years.
+    /// </remarks>
+    public ImmutableArray<string> Mistakes { get; private init; } = [];
+
     /// <summary>The member name; empty if it is not set.</summary>
     public NodeName Name => new(GetText(MemberSchema.Name.Path) ?? "");
 
@@ -88,19 +97,38 @@ public sealed record LocalConfiguration
     )
     {
         var overlay = EnvironmentOverlay.Read(environment, schema);
-        var warnings = new List<string>();
         var pathExists = path is not null && ConfigurationFiles.Exists(path);
         if (overlay.GetEffectiveErrors(pathExists) is [var first, ..])
         {
             throw first.Error;
         }
 
-        if (path is not null && !pathExists)
+        var sources = ConfigurationSources.Read(pathExists ? path : null, overlay, schema);
+        try
+        {
+            return Create(path, environment, schema, overlay, sources) with { WasLoadedFromFile = pathExists };
+        }
+        catch (ConfigurationException error)
+        {
+            throw error.WithCauses(sources.YamlMistakes);
+        }
+    }
+
+    private static LocalConfiguration Create(
+        string? path,
+        IReadOnlyDictionary<string, string> environment,
+        SettingSchema schema,
+        EnvironmentOverlay overlay,
+        ConfigurationSources sources
+    )
+    {
+        var warnings = new List<string>();
+        if (path is not null && !ConfigurationFiles.Exists(path))
         {
             warnings.Add($"'{path}' does not exist; using only the environment variables.");
         }
 
-        var root = MergeSources(pathExists ? path : null, overlay, schema);
+        var root = sources.Root;
         ConfigurationFiles.RejectNulCharacters(root);
         LegacySettings.Upgrade(root);
         if (root.Count == 0)
@@ -113,7 +141,7 @@ public sealed record LocalConfiguration
             );
         }
 
-        warnings.AddRange(new UnknownKeyCheck(schema, root).Run(overlay.Unknown));
+        warnings.AddRange(new UnknownKeyCheck(schema, sources).Run(overlay.Unknown));
         if (ValueParsers.GetText(root["name"]) == SyncStandbyNamesSyntax.Placeholder)
         {
             throw new ConfigurationException($"Node 'name' can't be set to '{SyncStandbyNamesSyntax.Placeholder}'");
@@ -128,14 +156,19 @@ public sealed record LocalConfiguration
             RecognizedVariables = overlay.RecognizedNames,
             Warnings = [.. warnings],
             UnresolvedRoot = root,
-            WasLoadedFromFile = pathExists,
+            Mistakes =
+            [
+                .. sources.YamlMistakes,
+                .. new DataProtectionCheck(schema, sources).FindMistakes(),
+                .. UnquotedSecretCheck.FindMistakes(schema, sources),
+            ],
         };
     }
 
     /// <summary>
     /// Reads the configuration files and the password files again, with the environment from startup.
     /// </summary>
-    /// <returns>The new configuration, or null if no value has changed. Values are compared as text.</returns>
+    /// <returns>The new configuration, or null if its values, as text, and its mistakes are the same.</returns>
     /// <exception cref="ConfigurationException">
     /// The new configuration is invalid. The caller should keep the old one.
     /// </exception>
@@ -151,7 +184,8 @@ public sealed record LocalConfiguration
         var reloaded = Load(_path, _environment, Schema);
         var isSame =
             TextualForm.AreDeepEqual(reloaded.Root, Root)
-            && TextualForm.AreDeepEqual(reloaded.UnresolvedRoot, UnresolvedRoot);
+            && TextualForm.AreDeepEqual(reloaded.UnresolvedRoot, UnresolvedRoot)
+            && reloaded.Mistakes.SequenceEqual(Mistakes);
         return isSame ? null : reloaded;
     }
 
@@ -195,34 +229,5 @@ public sealed record LocalConfiguration
             where entry.Setting.Has(SettingTraits.FromFile)
             select entry.Path;
         return SecretFiles.Resolve(root, secrets, environment, warnings);
-    }
-
-    /// <summary>
-    /// Returns the content of the configuration files, overridden by the environment variables. Without a file, returns
-    /// the inline YAML (the value of <c>PATRONI_CONFIGURATION</c> or <c>HAAGENT_CONFIGURATION</c>) if there is any, and
-    /// otherwise the settings from the environment variables.
-    /// </summary>
-    internal static JsonObject MergeSources(string? existingPath, EnvironmentOverlay overlay, SettingSchema schema)
-    {
-        if (existingPath is not null)
-        {
-            var root = ConfigurationFiles.Read(existingPath, schema);
-            MergePatch.Apply(root, overlay.Patch);
-            return root;
-        }
-
-        if (overlay.Inline is not { } text)
-        {
-            return overlay.Patch;
-        }
-
-        var inline = ConfigurationFiles.Parse(text, overlay.InlineName, schema);
-        ProtectiveSetting.RequireKept(
-            schema,
-            overlay.Patch,
-            inline,
-            $"is set by an environment variable, which is ignored while {overlay.InlineName} is set. Move the setting into the inline YAML."
-        );
-        return inline;
     }
 }

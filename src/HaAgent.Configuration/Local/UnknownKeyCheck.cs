@@ -13,28 +13,31 @@ internal sealed record UnknownKey(string Name, string Section, string Key, JsonN
 /// Accepts synonyms, and warns about other unknown keys. Only a key that was meant as a
 /// <see cref="ProtectiveSetting"/> is refused.
 /// </summary>
-internal sealed class UnknownKeyCheck(SettingSchema schema, JsonObject root)
+internal sealed class UnknownKeyCheck(SettingSchema schema, ConfigurationSources sources)
 {
+    private readonly JsonObject _root = sources.Root;
+
     /// <summary>Adds the settings that synonyms stand for to the configuration, and returns warnings.</summary>
     /// <param name="sections">The top-level sections to check; null for the whole configuration.</param>
     /// <exception cref="ConfigurationException">Ignoring a key would turn a protection off.</exception>
     public List<string> Run(IEnumerable<UnknownKey> variables, string[]? sections = null)
     {
-        var keys = variables.Concat(Find(schema, new(root))).ToList();
+        var keys = variables.Concat(Find(schema, new(_root))).ToList();
 
         // Synonyms come first, because they may supply a protection that another key asks for.
         var synonyms = keys.ConvertAll(AcceptSynonym);
-        var unset = ProtectiveSetting.GetMissing(schema, root).Where(entry => IsChecked(entry.Path)).ToList();
+        var unset = ProtectiveSetting.GetMissing(schema, _root).Where(entry => IsChecked(entry.Path)).ToList();
         var warnings = new List<string>();
         foreach (var (key, synonym) in keys.Zip(synonyms))
         {
             var name = ConfigurationException.ToPrintable(key.Name);
+            var place = sources.Locate(key.Name) is { } found ? $" ({found})" : "";
             if (FindProtection(unset, key.Section, key.Key, key.Value) is { } missing)
             {
                 throw new ConfigurationException(
                     name,
                     value: null,
-                    $"is not a setting, and ignoring it would leave {missing.Path} unset. Correct its spelling and indentation, or remove it."
+                    $"is not a setting, and ignoring it would leave {missing.Path} unset. Correct its spelling and indentation, or remove it.{place}"
                 );
             }
 
@@ -42,8 +45,8 @@ internal sealed class UnknownKeyCheck(SettingSchema schema, JsonObject root)
             {
                 warnings.Add(
                     synonym is null
-                        ? $"{name}: is not a setting, and is ignored.{Suggest(key)}"
-                        : $"{name}: is read as {key.Section}.{synonym}. Patroni ignores it under this name."
+                        ? $"{name}: is not a setting, and is ignored.{Suggest(key)}{place}"
+                        : $"{name}: is read as {key.Section}.{synonym}. Patroni ignores it under this name.{place}"
                 );
             }
         }
@@ -83,15 +86,15 @@ internal sealed class UnknownKeyCheck(SettingSchema schema, JsonObject root)
             .Key;
 
         // A variable that Patroni ignores must not select another DCS.
-        var wouldSelectDcs = DcsSections.Supported.Contains(key.Section) && !PythonTruth.IsTruthy(root[key.Section]);
+        var wouldSelectDcs = DcsSections.Supported.Contains(key.Section) && !PythonTruth.IsTruthy(_root[key.Section]);
         if (name is null || wouldSelectDcs)
         {
             return null;
         }
 
         // The key may come from an environment variable, in which case its section may not exist yet.
-        root[key.Section] ??= new JsonObject();
-        if (root[key.Section] is not JsonObject map)
+        _root[key.Section] ??= new JsonObject();
+        if (_root[key.Section] is not JsonObject map)
         {
             return null;
         }

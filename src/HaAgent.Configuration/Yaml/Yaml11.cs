@@ -7,9 +7,8 @@ namespace HaAgent.Configuration.Yaml;
 
 /// <summary>Parses YAML 1.1 with the safe schema into JSON nodes, preserving the order of keys.</summary>
 /// <remarks>
-/// Dates, infinities and binary data have no JSON type and remain strings. If a key is repeated, the last value
-/// applies. Each alias becomes a copy of the anchored node. The parser uses YamlDotNet's event stream and needs no
-/// reflection.
+/// Dates, infinities and binary data have no JSON type and remain strings. Each alias becomes a copy of the anchored
+/// node. The parser uses YamlDotNet's event stream and needs no reflection.
 /// </remarks>
 public static class Yaml11
 {
@@ -18,21 +17,29 @@ public static class Yaml11
     internal const int MaxNodes = 200_000;
     internal const int MaxCharacters = 16 * 1024 * 1024;
 
-    /// <summary>Parses one YAML document.</summary>
+    /// <summary>Called when a top-level key replaces an earlier one.</summary>
+    /// <param name="line">The line of the later key.</param>
+    public delegate void ReplacedSection(string key, JsonNode? earlier, JsonNode? later, long line);
+
+    /// <summary>Parses one YAML document, and refuses its <see cref="YamlDocument.Mistakes"/>.</summary>
     /// <param name="text">The document, which may be empty.</param>
     /// <param name="source">The name of the file or the environment variable, for error messages.</param>
-    /// <param name="onRepeatedKey">
-    /// Called with the key, the earlier value and the new value if a top-level key is repeated.
-    /// </param>
     /// <returns>The root node; null for an empty document and for <c>null</c>.</returns>
+    /// <exception cref="ConfigurationException">
+    /// The YAML is malformed or has a mistake. The message contains the source and the line.
+    /// </exception>
+    public static JsonNode? Parse(string text, string source)
+    {
+        var document = Read(text, source);
+        ConfigurationException.ThrowIfAny(document.Mistakes);
+        return document.Root;
+    }
+
+    /// <summary>Like <see cref="Parse"/>, but returns the mistakes. The last value of a repeated key applies.</summary>
     /// <exception cref="ConfigurationException">
     /// The YAML is malformed. The message contains the source, line and column.
     /// </exception>
-    public static JsonNode? Parse(
-        string text,
-        string source,
-        Action<string, JsonNode?, JsonNode?>? onRepeatedKey = null
-    )
+    public static YamlDocument Read(string text, string source, ReplacedSection? onReplacedSection = null)
     {
         text = text.TrimStart('\ufeff');
         RequirePrintable(text, source);
@@ -40,7 +47,9 @@ public static class Yaml11
         var events = new Parser(scanner);
         try
         {
-            return new YamlReader(events, onRepeatedKey).ReadDocument();
+            var mistakes = new YamlMistakes(text, source);
+            var (root, places) = new YamlReader(events, mistakes, onReplacedSection).ReadDocument();
+            return new(source, root, mistakes.Messages) { Places = places, Text = text };
         }
         catch (SyntaxErrorException) when (text.ElementAtOrDefault((int)scanner.CurrentPosition.Index) == '\t')
         {
@@ -49,13 +58,15 @@ public static class Yaml11
         }
         catch (YamlException error)
         {
-            throw CreateSyntaxError(source, error.Start, NormalizeMessage(error.Message) + FindTab(text, error.Start));
+            var causes = FindTab(text, error.Start) + PastedText.FindCause(text);
+            throw CreateSyntaxError(source, error.Start, NormalizeMessage(error.Message) + causes);
         }
         catch (Exception error)
             when (error is InvalidOperationException or ArgumentException or FormatException or OverflowException)
         {
             // YamlDotNet throws these for some malformed input, such as an unclosed bracket.
-            throw CreateSyntaxError(source, events.Current?.End ?? Mark.Empty, "malformed YAML after this point.");
+            var problem = "malformed YAML after this point." + PastedText.FindCause(text);
+            throw CreateSyntaxError(source, events.Current?.End ?? Mark.Empty, problem);
         }
     }
 

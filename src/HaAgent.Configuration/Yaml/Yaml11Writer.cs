@@ -108,7 +108,9 @@ public static class Yaml11Writer
             return ScalarStyle.DoubleQuoted;
         }
 
-        return YamlScalars.GetKind(text) == YamlScalarKind.Text ? ScalarStyle.Plain : ScalarStyle.SingleQuoted;
+        var isReadAsWritten =
+            YamlScalars.GetKind(text) == YamlScalarKind.Text && PastedText.FindCharacter(text) is null;
+        return isReadAsWritten ? ScalarStyle.Plain : ScalarStyle.SingleQuoted;
     }
 
     private static string FormatScalar(JsonNode? node) =>

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
 using YamlDotNet.Core;
@@ -6,25 +7,28 @@ using YamlDotNet.Core.Events;
 namespace HaAgent.Configuration.Yaml;
 
 /// <summary>Builds the JSON tree of one YAML document in a single pass over the parser's events.</summary>
-internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNode?>? onRepeatedKey)
+internal sealed class YamlReader(Parser events, YamlMistakes mistakes, Yaml11.ReplacedSection? onReplacedSection)
 {
-    private readonly Dictionary<AnchorName, (JsonNode? Node, YamlScalarKind Kind)> _anchors = [];
+    private readonly Dictionary<AnchorName, YamlNode> _anchors = [];
+
+    /// <summary>The keys and indexes from the root to the node that is being read.</summary>
+    private readonly List<string> _path = [];
 
     /// <summary>The anchors whose nodes are still being read. An alias to one of them would be recursive.</summary>
     private readonly HashSet<AnchorName> _openAnchors = [];
     private int _nodeCount;
     private long _characterCount;
 
-    public JsonNode? ReadDocument()
+    public YamlNode ReadDocument()
     {
         events.Consume<StreamStart>();
         if (events.Accept<StreamEnd>(out _))
         {
-            return null;
+            return new(null, new(1));
         }
 
         events.Consume<DocumentStart>();
-        var (node, _) = ReadNode(depth: 0);
+        var node = ReadNode(depth: 0);
         events.Consume<DocumentEnd>();
         if (!events.Accept<StreamEnd>(out _))
         {
@@ -39,7 +43,7 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
         return node;
     }
 
-    private (JsonNode? Node, YamlScalarKind Kind) ReadNode(int depth)
+    private YamlNode ReadNode(int depth)
     {
         if (events.TryConsume<AnchorAlias>(out var alias))
         {
@@ -71,11 +75,11 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
         return read;
     }
 
-    private (JsonNode? Node, YamlScalarKind Kind) ReadContent(NodeEvent start, int depth)
+    private YamlNode ReadContent(NodeEvent start, int depth)
     {
         if (events.TryConsume<Scalar>(out var scalar))
         {
-            return YamlScalars.Read(scalar);
+            return ReadScalar(scalar);
         }
 
         if (events.TryConsume<SequenceStart>(out var sequence))
@@ -86,76 +90,125 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
                 "tag:yaml.org,2002:omap",
                 "tag:yaml.org,2002:pairs"
             );
-            var array = new JsonArray();
-            while (!events.TryConsume<SequenceEnd>(out _))
-            {
-                array.Add(ReadNode(depth + 1).Node);
-            }
-
-            return (array, YamlScalarKind.NotScalar);
+            return ReadSequence(start.Start.Line, depth);
         }
 
         if (events.TryConsume<MappingStart>(out var mapping))
         {
             YamlTags.RequireKnown(mapping, "tag:yaml.org,2002:map", "tag:yaml.org,2002:set");
-            return (ReadMapping(depth), YamlScalarKind.NotScalar);
+            return ReadMapping(start.Start.Line, depth);
         }
 
         throw new SemanticErrorException(start.Start, start.End, "expected a value.");
     }
 
-    private JsonObject ReadMapping(int depth)
+    private YamlNode ReadScalar(Scalar scalar)
     {
-        var merged = new List<KeyValuePair<string, JsonNode?>>();
-        var explicitPairs = new List<KeyValuePair<string, JsonNode?>>();
+        var (value, kind) = YamlScalars.Read(scalar);
+        var plainText = scalar is { Tag.IsEmpty: true, Style: ScalarStyle.Plain } ? scalar.Value : null;
+        if (plainText is not null)
+        {
+            mistakes.CheckPlainScalar(plainText, scalar.Start.Line);
+        }
+
+        return new(value, new(scalar.Start.Line) { Kind = kind, PlainText = plainText });
+    }
+
+    private YamlNode ReadSequence(long line, int depth)
+    {
+        var array = new JsonArray();
+        var places = new Dictionary<string, YamlPlace>();
+        while (!events.TryConsume<SequenceEnd>(out _))
+        {
+            var index = array.Count.ToString(CultureInfo.InvariantCulture);
+            var item = ReadChild(index, depth);
+            array.Add(item.Value);
+            places[index] = item.Place;
+        }
+
+        return new(array, new(line) { Children = places });
+    }
+
+    private YamlNode ReadChild(string key, int parentDepth)
+    {
+        _path.Add(key);
+        var child = ReadNode(parentDepth + 1);
+        _path.RemoveAt(_path.Count - 1);
+        return child;
+    }
+
+    private YamlNode ReadMapping(long line, int depth)
+    {
+        var merged = new List<(string Key, YamlNode Node)>();
+        var explicitPairs = new List<(string Key, YamlNode Node)>();
+        var latest = new Dictionary<string, YamlNode>();
         while (!events.TryConsume<MappingEnd>(out _))
         {
             var position = PeekEvent();
-            var (key, kind) = ReadNode(depth + 1);
-            var (value, _) = ReadNode(depth + 1);
-            if (kind == YamlScalarKind.Merge)
+            var keyNode = ReadNode(depth + 1);
+            var key = YamlScalars.FormatKey(keyNode.Value);
+            var node = ReadChild(key, depth);
+            if (keyNode.Place.Kind == YamlScalarKind.Merge)
             {
-                merged.AddRange(GetMergePairs(value, position));
+                merged.AddRange(GetMergePairs(node, position));
+                continue;
             }
-            else if (kind == YamlScalarKind.NotScalar)
+
+            if (keyNode.Place.Kind == YamlScalarKind.NotScalar)
             {
                 throw new SemanticErrorException(position.Start, position.End, "a list or a map cannot be a key.");
             }
-            else
+
+            node = node with { Place = node.Place with { Line = position.Start.Line } };
+            if (latest.TryGetValue(key, out var earlier))
             {
-                explicitPairs.Add(KeyValuePair.Create(YamlScalars.FormatKey(key), value));
+                mistakes.CheckRepeatedKey(_path.Append(key), earlier, node);
             }
+
+            latest[key] = node;
+            explicitPairs.Add((key, node));
         }
 
         // Merged pairs come first, so that the map's explicit keys override them.
+        return CreateMap(merged.Concat(explicitPairs), line, depth);
+    }
+
+    private YamlNode CreateMap(IEnumerable<(string Key, YamlNode Node)> pairs, long line, int depth)
+    {
         var map = new JsonObject();
-        foreach (var (key, value) in merged.Concat(explicitPairs))
+        var places = new Dictionary<string, YamlPlace>();
+        foreach (var (key, (value, place)) in pairs)
         {
             if (depth == 0 && map.TryGetPropertyValue(key, out var earlier))
             {
-                onRepeatedKey?.Invoke(key, earlier, value);
+                onReplacedSection?.Invoke(key, earlier, value, place.Line);
             }
 
             map[key] = value?.Parent is null ? value : value.DeepClone();
+            places[key] = place;
         }
 
-        return map;
+        return new(map, new(line) { Children = places });
     }
 
     /// <summary>
     /// Returns the pairs of a <c>&lt;&lt;</c> merge key. Its value is a map, or a list of maps in which earlier maps
     /// take precedence.
     /// </summary>
-    private static IEnumerable<KeyValuePair<string, JsonNode?>> GetMergePairs(JsonNode? value, ParsingEvent position) =>
-        value switch
+    private static IEnumerable<(string Key, YamlNode Node)> GetMergePairs(YamlNode node, ParsingEvent position) =>
+        node.Value switch
         {
-            JsonObject map => map,
-            JsonArray maps when maps.All(item => item is JsonObject) => maps.Reverse()
-                .SelectMany(item => item!.AsObject()),
+            JsonObject map => map.Select(pair => (pair.Key, new YamlNode(pair.Value, node.Place.Children![pair.Key]))),
+            JsonArray maps when maps.All(item => item is JsonObject) => maps.Select(
+                    (item, index) =>
+                        new YamlNode(item, node.Place.Children![index.ToString(CultureInfo.InvariantCulture)])
+                )
+                .Reverse()
+                .SelectMany(item => GetMergePairs(item, position)),
             _ => throw new SemanticErrorException(position.Start, position.End, "'<<' takes a map or a list of maps."),
         };
 
-    private (JsonNode? Node, YamlScalarKind Kind) ResolveAlias(AnchorAlias alias, int depth)
+    private YamlNode ResolveAlias(AnchorAlias alias, int depth)
     {
         if (_openAnchors.Contains(alias.Value))
         {
@@ -176,8 +229,8 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
             );
         }
 
-        CountAliasCopy(found.Node, depth, alias);
-        return (found.Node?.DeepClone(), found.Kind);
+        CountAliasCopy(found.Value, depth, alias);
+        return found with { Value = found.Value?.DeepClone() };
     }
 
     private ParsingEvent PeekEvent()

@@ -86,6 +86,7 @@ internal sealed record AgentOptions
 
     private static LocalConfiguration ValidateForReload(LocalConfiguration local)
     {
+        ConfigurationException.ThrowIfAny(local.Mistakes);
         local.RequireValid();
         _ = MemberTls.CreateForAgent(CtlOptions.Read(local.Root));
         return local;

@@ -1,6 +1,7 @@
 using HaAgent.Configuration.Local;
 using HaAgent.Hosting.Logging;
 using HaAgent.Model.Settings;
+using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Hosting.Settings;
 
@@ -19,7 +20,8 @@ internal sealed class LocalReloader(SettingsSource settings, LocalConfiguration 
         LastError = null;
         try
         {
-            var reloaded = settings.Options.Local.Reload();
+            var previous = settings.Options.Local;
+            var reloaded = previous.Reload();
             if (reloaded is null)
             {
                 HostLog.NothingReloaded(logger);
@@ -45,12 +47,7 @@ internal sealed class LocalReloader(SettingsSource settings, LocalConfiguration 
 
             if (reloaded is not null)
             {
-                foreach (var warning in reloaded.Warnings)
-                {
-                    HostLog.Notice(logger, warning);
-                }
-
-                HostLog.Reloaded(logger);
+                LogReloaded(previous, reloaded);
             }
         }
         catch (ConfigurationException e)
@@ -71,5 +68,21 @@ internal sealed class LocalReloader(SettingsSource settings, LocalConfiguration 
         var options = settings.Options.WithCurrentCredentials();
         settings.ApplyCredentials(options);
         await (settings.Listener?.ApplyCredentialsAsync(options) ?? Task.CompletedTask);
+    }
+
+    private void LogReloaded(LocalConfiguration previous, LocalConfiguration reloaded)
+    {
+        foreach (var warning in reloaded.Warnings)
+        {
+            HostLog.Notice(logger, warning);
+        }
+
+        var inEffect = DynamicDocument.Parse(settings.DynamicJson) ?? [];
+        if (BootstrapChange.Find(BootstrapSchema.Dcs.ReadOrDefault(previous.Root), reloaded, inEffect) is { } change)
+        {
+            HostLog.BootstrapChangeIgnored(logger, change.Settings, change.Command);
+        }
+
+        HostLog.Reloaded(logger);
     }
 }

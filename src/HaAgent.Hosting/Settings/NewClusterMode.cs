@@ -24,7 +24,8 @@ internal static class NewClusterMode
             return configured.DeepClone();
         }
 
-        if (FindObstacle(options, dynamicConfig) is { } obstacle)
+        // Strict mode protects nothing without a mode.
+        if (!SyncSchema.Strict.ReadOrDefault(dynamicConfig) && FindObstacle(options, dynamicConfig) is { } obstacle)
         {
             HostLog.SynchronousModeNotStored(logger, obstacle);
             return null;
@@ -32,6 +33,26 @@ internal static class NewClusterMode
 
         HostLog.SynchronousModeStored(logger);
         return true;
+    }
+
+    /// <summary>Returns why the mode cannot be chosen at startup, or null if it can. Blocks on the disk.</summary>
+    public static string? FindUnreadableFile(AgentOptions options)
+    {
+        var dcs = options.Bootstrap.Dcs;
+        if (dcs[SyncSchema.Mode.Key] is not null || SyncSchema.Strict.ReadOrDefault(dcs))
+        {
+            return null;
+        }
+
+        try
+        {
+            _ = OwnStandbyNames.FindSource(options.Postgres, dcs);
+            return null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return $"The synchronous_mode of this new cluster depends on a file that cannot be read ({e.Message}). Make the file readable, or set bootstrap.dcs.synchronous_mode.";
+        }
     }
 
     /// <summary>
@@ -47,7 +68,8 @@ internal static class NewClusterMode
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return $"a file that may set synchronous_standby_names cannot be read ({e.Message})";
+            // The file has become unreadable since the start. Only a list that was found turns the default off.
+            return null;
         }
     }
 }

@@ -83,7 +83,8 @@ internal sealed class SettingsSource : ISettingsSource
 
         // The cached configuration of the former cluster would turn a new standby cluster into a second primary.
         var cached = _origin.IsNewStandbyCluster ? null : ReadCache();
-        CacheConflict = _origin.FindCacheConflict(cached);
+        NewClusterObstacle = _origin.FindCacheConflict(cached)
+            ?? (_origin.IsNewToAgents() ? NewClusterMode.FindUnreadableFile(options) : null);
         if (cached is null && options.Bootstrap.Errors is [var error, ..])
         {
             throw error;
@@ -121,8 +122,8 @@ internal sealed class SettingsSource : ISettingsSource
 
     public HaSettings Current => _current;
 
-    /// <inheritdoc cref="DataOrigin.FindCacheConflict"/>
-    public string? CacheConflict { get; }
+    /// <summary>Why the agent must not start unless the DCS has a <c>/config</c>; null if it may.</summary>
+    public string? NewClusterObstacle { get; }
 
     /// <inheritdoc cref="LocalReloader.LastError"/>
     public string? ReloadError => _reloader.LastError;

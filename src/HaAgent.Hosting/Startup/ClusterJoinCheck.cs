@@ -1,3 +1,4 @@
+using HaAgent.Configuration.Local;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Hosting.Logging;
 using HaAgent.Hosting.Rest;
@@ -9,8 +10,9 @@ using HaAgent.Model.Values;
 namespace HaAgent.Hosting.Startup;
 
 /// <summary>
-/// Decides whether this node may join its cluster: no other agent may use the same member name, and the check of the
-/// DCS backend must pass. If PostgreSQL is not running, the check also waits until the DCS is reachable.
+/// Decides whether this node may join its cluster: no other agent may use the same member name, the check of the DCS
+/// backend must pass, and the file of a new member must have no mistake. If PostgreSQL is not running, the check also
+/// waits until the DCS is reachable.
 /// </summary>
 /// <param name="rest">The REST API. It is started early if the check for a duplicate name needs it.</param>
 internal sealed class ClusterJoinCheck(
@@ -26,18 +28,20 @@ internal sealed class ClusterJoinCheck(
     private static readonly TimeSpan ServerPollInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>Why the node may join only a cluster that has a <c>/config</c>; null if it may create one.</summary>
-    public string? CacheConflict { get; init; }
+    public string? NewClusterObstacle { get; init; }
+
+    public required LocalConfiguration Configuration { get; init; }
 
     /// <summary>Waits until the node may join or is refused.</summary>
     /// <returns>False if another agent uses this member's name. A running server is left running.</returns>
     /// <exception cref="ConfigurationException">
-    /// The DCS rejects this agent's credentials, the check of the DCS backend refuses the node, or no <c>/config</c>
-    /// resolves the <see cref="CacheConflict"/>.
+    /// The DCS rejects this agent's credentials, the check of the DCS backend refuses the node, no <c>/config</c>
+    /// resolves the <see cref="NewClusterObstacle"/>, or this is a new member whose file has a mistake.
     /// </exception>
     /// <exception cref="OperationCanceledException"><paramref name="cancellationToken"/> was canceled.</exception>
     public async Task<bool> CanJoinAsync(CancellationToken cancellationToken)
     {
-        await RefuseIfCacheConflictsAsync(cancellationToken);
+        await RefuseIfClusterCannotBeCreatedAsync(cancellationToken);
 
         // A server that is already running may be a primary whose lease is about to expire, so the HA loop must
         // start at once, even if the DCS is unreachable. Only a node without a running server can wait.
@@ -50,9 +54,9 @@ internal sealed class ClusterJoinCheck(
         return postgres.Latest.IsRunning || await CanJoinWithoutServerAsync(cancellationToken);
     }
 
-    private async Task RefuseIfCacheConflictsAsync(CancellationToken cancellationToken)
+    private async Task RefuseIfClusterCannotBeCreatedAsync(CancellationToken cancellationToken)
     {
-        if (CacheConflict is null)
+        if (NewClusterObstacle is null)
         {
             return;
         }
@@ -60,7 +64,7 @@ internal sealed class ClusterJoinCheck(
         // A running standby can wait for the DCS. A primary may need fencing, and the cache cannot promote it.
         if (await WaitForDcsAsync(MayBePrimary, cancellationToken) is { Config: null or { IsEmpty: true } })
         {
-            throw new ConfigurationException(CacheConflict);
+            throw new ConfigurationException(NewClusterObstacle);
         }
     }
 
@@ -84,9 +88,19 @@ internal sealed class ClusterJoinCheck(
             cluster = await WaitForDcsAsync(server => server.IsRunning, cancellationToken);
         }
 
-        return cluster is null
-            ? await CanJoinWhileServerRunsAsync(cancellationToken)
-            : !await IsNameTakenAsync(cancellationToken);
+        if (cluster is null)
+        {
+            return await CanJoinWhileServerRunsAsync(cancellationToken);
+        }
+
+        if (!Configuration.Mistakes.IsEmpty && NewMember.IsNew(Configuration.Name, postgres.Latest.Directory, cluster))
+        {
+            throw new ConfigurationException(
+                "A new member does not start with a mistake in its configuration. Correct the file."
+            ).WithCauses(Configuration.Mistakes);
+        }
+
+        return !await IsNameTakenAsync(cancellationToken);
     }
 
     /// <summary>Waits for the check for a duplicate name.</summary>

@@ -131,7 +131,11 @@ public sealed class AdviceCommands(string scope, NodeName member)
     public string EditConfig() => Ctl("edit-config");
 
     /// <param name="value">The YAML text of the value. <c>null</c> removes the setting.</param>
-    public string SetSetting(string name, string value) => Ctl("edit-config", "-s", $"{name}={value}");
+    public string SetSetting(string name, string value) => SetSettings([(name, value)]);
+
+    /// <summary>Like <see cref="SetSetting"/>, for several settings in one change.</summary>
+    public string SetSettings(IEnumerable<(string Name, string Value)> settings) =>
+        Ctl("edit-config", [.. settings.SelectMany(setting => new[] { "-s", $"{setting.Name}={setting.Value}" })]);
 
     /// <summary>For a change that <c>edit-config</c> refuses without <c>--force</c>.</summary>
     public string ForceSetting(string name, string value) => Ctl("edit-config", "-s", $"{name}={value}", "--force");

@@ -229,6 +229,12 @@ public static class FindingCatalog
     public static readonly FindingKind ReloadRejected = Add("reload_rejected", Failover);
 
     /// <summary>
+    /// The agent runs with a <see href="docs/configure/configuration-files.md#mistakes">mistake</see> in its
+    /// configuration file, such as a repeated key.
+    /// </summary>
+    public static readonly FindingKind AgentFileMistake = Add("agent_file_mistake", Failover, Setup | Risk);
+
+    /// <summary>
     /// A former primary has <see href="docs/diagnose/troubleshooting.md#a-former-primary-has-unarchived-wal">unarchived
     /// WAL</see>.
     /// </summary>

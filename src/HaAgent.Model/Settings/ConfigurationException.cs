@@ -33,6 +33,20 @@ public sealed class ConfigurationException : Exception
     public static ConfigurationException WithMessage(string setting, string? value, string text) =>
         new(text) { Setting = setting, Value = value };
 
+    /// <summary>Throws one error that has a line for each message, unless there is none.</summary>
+    /// <exception cref="ConfigurationException">There is a message.</exception>
+    public static void ThrowIfAny(IReadOnlyCollection<string> messages)
+    {
+        if (messages.Count > 0)
+        {
+            throw new ConfigurationException(string.Join('\n', messages));
+        }
+    }
+
+    /// <summary>Returns this error, preceded by a line for each message that may name its cause.</summary>
+    public ConfigurationException WithCauses(IEnumerable<string> causes) =>
+        new(string.Join('\n', causes.Append(Message))) { Setting = Setting, Value = Value };
+
     /// <summary>
     /// Returns a value in a form that is safe for a message. Control characters are escaped, and the text is truncated
     /// to 300 characters. The <c>user:password</c> of a URL is masked, and so is anything after <c>password:</c>,

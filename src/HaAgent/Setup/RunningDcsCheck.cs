@@ -1,7 +1,10 @@
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Features.Health.Checks;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Model.Values;
@@ -36,6 +39,7 @@ internal static class RunningDcsCheck
         var stored = cluster?.Config is { } config ? DynamicDocument.Parse(config.Json) : null;
         var dynamic = CheckedConfig.Validate(stored ?? BootstrapOptions.Read(local.Root).Dcs);
         validation.Warn(stored is null ? [] : DescribeStoredSettings(dynamic));
+        validation.Warn(stored is null ? [] : CompareSyncMode(local, dynamic.Document));
         if (HaSettingsReader.Read(dynamic.Document, local.ToLocalSettings()) is HaSettingsResult.Accepted accepted)
         {
             var migration = new MigrationCheck(local, dynamic.Document, accepted.Settings, cluster?.Members ?? []);
@@ -57,6 +61,18 @@ internal static class RunningDcsCheck
             )
             .Concat(stored.Warnings)
             .Select(message => $"dynamic configuration: {message}");
+
+    /// <summary>The operator may have added a mode to the file, and expect a reload or a restart to apply it.</summary>
+    private static IEnumerable<string> CompareSyncMode(LocalConfiguration local, JsonObject stored)
+    {
+        var wanted = SyncSchema.Mode.ReadOrDefault(BootstrapOptions.Read(local.Root).Dcs);
+        if (wanted != SyncMode.Off && SyncSchema.Mode.ReadOrDefault(stored) == SyncMode.Off)
+        {
+            var commands = new AdviceCommands(local.Scope, local.Name);
+            var command = commands.SetSetting(SyncSchema.Mode.Key, wanted == SyncMode.Quorum ? "quorum" : "true");
+            yield return $"bootstrap.dcs.synchronous_mode has no effect on an existing cluster, and this one is asynchronous. To turn the mode on, run: {command}";
+        }
+    }
 
     private static IEnumerable<string> CheckTtl(IDcsBackend backend, DcsCheckResult result, HaSettings settings)
     {

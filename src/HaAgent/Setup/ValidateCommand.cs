@@ -27,7 +27,8 @@ internal static class ValidateCommand
             await Console.Error.WriteLineAsync(text);
         }
 
-        if (validation.Problems.Count > 0)
+        // A member starts despite its mistakes, so the operator needs to see what it uses.
+        if (validation.Problems.Count > local.Mistakes.Length)
         {
             if (LooksLikePoolerHost(local))
             {
@@ -56,7 +57,7 @@ internal static class ValidateCommand
             Console.Write(ConfigurationValidator.ToYaml(local));
         }
 
-        return 0;
+        return local.Mistakes.IsEmpty ? 0 : ExitCodes.ConfigurationError;
     }
 
     private static bool LooksLikePoolerHost(LocalConfiguration local) =>

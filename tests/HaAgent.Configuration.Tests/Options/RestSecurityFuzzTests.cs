@@ -65,7 +65,7 @@ public class RestSecurityFuzzTests
             try
             {
                 var root = new JsonObject { ["restapi"] = section };
-                _ = new UnknownKeyCheck(AgentSchema.Local, root).Run([]);
+                _ = new UnknownKeyCheck(AgentSchema.Local, new(root, [])).Run([]);
                 options = RestApiOptions.Read(root);
             }
             catch (ConfigurationException error)

@@ -120,7 +120,7 @@ public class Yaml11Tests
         """{"pg_hba":["host all all 0.0.0.0/0 md5","host a b ::1/128 md5#part"]}"""
     )]
     public void ParsesDocumentsLikePyYaml(string yaml, string json) =>
-        Assert.Equal(JsonText.Compact(JsonNode.Parse(json)), JsonText.Compact(Yaml11.Parse(yaml, "test")));
+        Assert.Equal(JsonText.Compact(JsonNode.Parse(json)), JsonText.Compact(Yaml11.Read(yaml, "test").Root));
 
     [Theory]
     [

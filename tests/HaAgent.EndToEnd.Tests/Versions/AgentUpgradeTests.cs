@@ -84,27 +84,6 @@ public class AgentUpgradeTests : OperationsTestBase
         return new(agent, ctl, Version: result.Out.Split(' ', StringSplitOptions.TrimEntries)[1]);
     }
 
-    /// <summary>Installs a build at the agent's path, and unlinks the old executables as a package does.</summary>
-    /// <remarks>
-    /// The path is a link to a new directory, because a managed agent loads its libraries for as long as it runs.
-    /// </remarks>
-    private static void Install(TestNode node, Executables build)
-    {
-        var directory = TempDirectory.CreateIn(node.RootDirectory, $"programs-{Guid.NewGuid():N}");
-        foreach (var file in AgentBinaries.GetProgramFiles(build.Agent))
-        {
-            File.Copy(file, Path.Join(directory, Path.GetFileName(file)));
-        }
-
-        node.AgentProgram = Path.Join(node.RootDirectory, "haagent");
-        if (new FileInfo(node.AgentProgram).LinkTarget is { } previous)
-        {
-            Array.ForEach([node.AgentProgram, previous, previous + "-guard"], File.Delete);
-        }
-
-        File.CreateSymbolicLink(node.AgentProgram, Path.Join(directory, "haagent"));
-    }
-
     private static async Task WaitUntilRunningAsync(TestNode node, Executables build)
     {
         await Eventually.HoldsAsync($"{node.Name} reports version {build.Version}", LongTimeout, async () =>
@@ -130,7 +109,9 @@ public class AgentUpgradeTests : OperationsTestBase
     /// <summary>Starts a cluster that has a backup, a finished restore with its old data, and two slots.</summary>
     private async Task<TestNode> StartClusterAsync(Executables build)
     {
-        var leader = await StartAsync(Options, new() { UseSynchronousMode = true }, node => Install(node, build));
+        var leader = await StartAsync(Options, new() { UseSynchronousMode = true }, node =>
+            AgentInstaller.Install(node, build.Agent)
+        );
         await Task.WhenAll(Cluster.Nodes.Select(node => WaitUntilRunningAsync(node, build)));
         await leader.QueryAsync("CREATE TABLE t AS SELECT 1 AS n");
         await RunCtlAsync(build, "backup", "create", "--force");
@@ -174,7 +155,7 @@ public class AgentUpgradeTests : OperationsTestBase
         var start = (await writer.WaitForCommitAsync(LongTimeout)).AcknowledgedAt;
         var before = (node.FindPostmasterPid(), await Cluster.ReadTenureStartAsync(), writer.FailureCount);
 
-        Install(node, build);
+        AgentInstaller.Install(node, build.Agent);
         Assert.True(node.Agent.Send(Signal.User2));
         await WaitUntilRunningAsync(node, build);
         await Cluster.WaitForCyclesAsync(2, LongTimeout);

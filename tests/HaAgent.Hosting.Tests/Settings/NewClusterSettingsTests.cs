@@ -27,6 +27,7 @@ public sealed class NewClusterSettingsTests : IDisposable
     [InlineData("{synchronous_mode: null}", """{"synchronous_mode":true}""")]
     [InlineData("{synchronous_mode: false}", """{"synchronous_mode":false}""")]
     [InlineData("{synchronous_mode: quorum}", """{"synchronous_mode":"quorum"}""")]
+    [InlineData("{synchronous_mode_strict: true}", """{"synchronous_mode_strict":true,"synchronous_mode":true}""")]
     [InlineData(Standby, """{"standby_cluster":{"host":"east"},"synchronous_mode":true}""")]
     public async Task SavesTheMode_BeforeTheClusterIsRegistered(string dcs, string expected)
     {
@@ -104,6 +105,33 @@ public sealed class NewClusterSettingsTests : IDisposable
     }
 
     [Fact]
+    public async Task StoresTheMode_WhenStrictModeMeetsOwnStandbys()
+    {
+        var settings = Open("{synchronous_mode_strict: true}", $"parameters: {{{Names}: dr}}");
+
+        await settings.InitializeClusterAsync(isBootstrapped: true);
+
+        Assert.Equal(SyncMode.On, settings.Current.Sync.Mode);
+    }
+
+    [Fact]
+    public async Task AnUnreadableFile_DoesNotTurnTheModeOff()
+    {
+        var opened = Open();
+
+        // Permissions do not stop root, but the size does.
+        await using (var file = File.Create(Path.Combine(Data, "postgresql.auto.conf")))
+        {
+            file.SetLength(65 << 20);
+        }
+
+        Assert.Contains("postgresql.auto.conf", Open().NewClusterObstacle, StringComparison.Ordinal);
+        Assert.Null(Open("{synchronous_mode: false}").NewClusterObstacle);
+        await opened.InitializeClusterAsync(isBootstrapped: false);
+        Assert.Equal(SyncMode.On, opened.Current.Sync.Mode);
+    }
+
+    [Fact]
     public void ReplacesTheCacheOfARestoredBackup_BeforeTheBootstrapCompletes()
     {
         var settings = Open();
@@ -152,7 +180,7 @@ public sealed class NewClusterSettingsTests : IDisposable
 
         Assert.Equal(
             (conflicts, isStandby),
-            (settings.CacheConflict is not null, settings.Current.Standby is not null)
+            (settings.NewClusterObstacle is not null, settings.Current.Standby is not null)
         );
     }
 

@@ -37,7 +37,7 @@ public sealed class InvalidConfigurationTests : IDisposable
     // The first cases are from the files of Pigsty, GitLab, Percona's manual and autobase.
     [Theory]
     [InlineData("{restapi: {cacert: /ca.crt}, ctl: {insecure: true}}", "restapi.cacert: is read as restapi.cafile")]
-    [InlineData("synchronous_mode: true", "belongs to the dynamic configuration")]
+    [InlineData("synchronous_mode: false", "belongs to the dynamic configuration")]
     [InlineData("bootstrap: {dcs: {pg_version: 15}}", "bootstrap.dcs.pg_version: is not a dynamic setting")]
     [InlineData("ctl: {cafile: /ca.crt, insecure: true}", "ctl.cafile: is read as ctl.cacert")]
     [InlineData("bootstrap: {dcs: {slots: {type: physical}}}", "bootstrap.dcs.slots.type")]

@@ -20,7 +20,7 @@ internal sealed class KubeConfig(string path)
 
     private readonly SettingFile _file = new("KUBECONFIG", path);
 
-    private SettingValues Root { get; } = new(Yaml11.Parse(PemFiles.ReadText(new("KUBECONFIG", path)), path));
+    private SettingValues Root { get; } = new(Yaml11.Read(PemFiles.ReadText(new("KUBECONFIG", path)), path).Root);
 
     /// <summary>Reads the first file in <c>$KUBECONFIG</c> that exists, or else <c>~/.kube/config</c>.</summary>
     public static ApiAccess Load(SettingValues section)

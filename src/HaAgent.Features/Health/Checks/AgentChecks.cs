@@ -68,6 +68,7 @@ internal sealed class AgentChecks(
             .. HostChecks.CheckRewind(context),
             .. HostChecks.CheckJournal(events.Journal.Fault),
             .. HostChecks.CheckDns(),
+            .. HostChecks.CheckMistakes(context.Options.Local.Mistakes),
             .. HostChecks.CheckReload(settings.ReloadError),
             .. DcsChecks.CheckRetryTimeout(context.Status.Settings, context.Status.LeaseTerms, context.Commands),
         ];

@@ -111,6 +111,20 @@ internal static class HostChecks
         }
     }
 
+    public static IEnumerable<Finding> CheckMistakes(IReadOnlyList<string> mistakes)
+    {
+        if (mistakes.Count > 0)
+        {
+            yield return FindingCatalog
+                .AgentFileMistake.Critical(
+                    "a setting in the agent's configuration file does not apply as it is written",
+                    "Correct the lines that haagent --validate-config names, and reload the member.",
+                    command: null
+                )
+                .WithDetail(string.Join(' ', mistakes));
+        }
+    }
+
     public static IEnumerable<Finding> CheckJournal(string? fault)
     {
         if (fault is not null)

@@ -47,12 +47,12 @@ internal static class FollowLeaderCommand
             reloads.Writer.TryWrite(_ => FollowerOptions.Load(configPath, schema))
         );
         using var systemd = SdNotify.FromEnvironment();
-        var options = FollowerOptions.Load(configPath, schema);
+        var options = FollowerOptions.Load(configPath, schema, isStart: true);
         using var log = new AgentLog(options.Log, Clock);
         var logger = log.CreateLogger(PgBouncerLog.Category);
         HostResolver.Shared.Logger = logger;
         PgBouncerLog.Following(logger, ProductVersion.Current, options.Local.Scope, options.Dcs.Name);
-        foreach (var notice in options.Local.Warnings)
+        foreach (var notice in options.Local.Mistakes.Concat(options.Local.Warnings))
         {
             HostLog.Notice(logger, notice);
         }

@@ -14,15 +14,17 @@ internal sealed record FollowerOptions(
     LogOptions Log
 )
 {
+    /// <param name="isStart">A start accepts mistakes, because the pooler's clients depend on this process.</param>
     /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
-    public static FollowerOptions Load(string? configPath, SettingSchema schema)
+    public static FollowerOptions Load(string? configPath, SettingSchema schema, bool isStart = false)
     {
         var local = LocalConfiguration.Load(configPath, ProcessEnvironment.Capture(), schema);
+        ConfigurationException.ThrowIfAny(isStart ? [] : local.Mistakes);
         local.RequireValid();
         return Read(local);
     }
 
-    /// <inheritdoc cref="Load"/>
+    /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
     public static FollowerOptions Read(LocalConfiguration local)
     {
         var scope = MemberSchema.Scope.Read(local.Root);

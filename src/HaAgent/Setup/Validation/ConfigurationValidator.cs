@@ -35,6 +35,7 @@ internal static class ConfigurationValidator
     public static async Task ValidateAsync(ValidationContext validation, string searchPath)
     {
         var root = validation.Root;
+        validation.Problems.AddRange(validation.Local.Mistakes);
         var localEntries = validation.Local.Schema.GetEntries(new(root));
         var dynamicEntries = ClusterSchema.Dynamic.GetEntries(SettingValues.At(root, BootstrapSchema.Dcs.Path));
         foreach (var entry in localEntries.Concat(dynamicEntries))

@@ -1,0 +1,58 @@
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Local;
+using HaAgent.Model.Findings;
+using HaAgent.Model.Formats;
+using HaAgent.Model.Settings;
+using HaAgent.Model.Settings.Dynamic;
+
+namespace HaAgent.Hosting.Settings;
+
+/// <summary>A change of <c>bootstrap.dcs</c>, which has no effect on an existing cluster.</summary>
+/// <param name="Settings">The paths of the changed settings, separated by commas.</param>
+/// <param name="Command">The command that applies the change. It opens the editor if a value may be secret.</param>
+internal sealed record BootstrapChange(string Settings, string Command)
+{
+    /// <summary>Returns the changes since an earlier <c>bootstrap.dcs</c>; null if the cluster has them all.</summary>
+    /// <param name="inEffect">The dynamic configuration of the cluster.</param>
+    public static BootstrapChange? Find(JsonObject? earlier, LocalConfiguration local, JsonObject inEffect)
+    {
+        // Removing the whole section only keeps the member from creating a cluster.
+        if (BootstrapSchema.Dcs.ReadOrDefault(local.Root) is not { } later)
+        {
+            return null;
+        }
+
+        var changes = Compare(earlier, later, inEffect, []).ToList();
+        if (changes.Count == 0)
+        {
+            return null;
+        }
+
+        var masked = SecretMask.Apply(later);
+        var values = changes.ConvertAll(path => (Name: string.Join('.', path), Value: GetValue(masked, path)));
+        var commands = new AdviceCommands(local.Scope, local.Name);
+        var command = values.Exists(pair => SecretMask.ContainsMask(pair.Value))
+            ? commands.EditConfig()
+            : commands.SetSettings(values.Select(pair => (pair.Name, Format(pair.Value))));
+        return new(string.Join(", ", values.Select(pair => ConfigurationException.ToPrintable(pair.Name))), command);
+    }
+
+    private static IEnumerable<string[]> Compare(JsonNode? earlier, JsonNode? later, JsonNode? inEffect, string[] path)
+    {
+        if (later is not JsonObject map)
+        {
+            return TextualForm.AreEqual(earlier, later) || TextualForm.AreEqual(inEffect, later) ? [] : [path];
+        }
+
+        return map.Concat(earlier as JsonObject ?? [])
+            .Select(pair => pair.Key)
+            .Distinct()
+            .SelectMany(key => Compare(GetValue(earlier, [key]), map[key], GetValue(inEffect, [key]), [.. path, key]));
+    }
+
+    private static JsonNode? GetValue(JsonNode? root, string[] path) =>
+        path.Aggregate(root, (node, key) => (node as JsonObject)?[key]);
+
+    /// <summary>JSON is valid YAML, and keeps a string such as <c>on</c> from becoming a boolean.</summary>
+    private static string Format(JsonNode? value) => value is null ? "null" : JsonText.Spaced(value);
+}
