@@ -108,9 +108,12 @@ internal static class ConfigurationFiles
     public static YamlDocument Parse(string text, string source, SettingSchema schema)
     {
         var document = Yaml11.Read(text, source, RequireProtectionsKept);
+        var problem = document.Root is null ? "it has no settings" : "it must consist of lines of the form key: value";
         return document.Root is JsonObject
             ? document
-            : throw new ConfigurationException($"invalid config file {source}").WithCauses(document.Mistakes);
+            : throw new ConfigurationException($"invalid config file {source}: {problem}.").WithCauses(
+                document.Mistakes
+            );
 
         // Unlike other mistakes, the loss of a security setting also stops a member of an existing cluster.
         void RequireProtectionsKept(string name, JsonNode? earlier, JsonNode? later, long line) =>

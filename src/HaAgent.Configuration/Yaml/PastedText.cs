@@ -14,7 +14,9 @@ internal static partial class PastedText
             return plain[0];
         }
 
-        return plain.Where(IsInvisible).Cast<char?>().FirstOrDefault();
+        // Joiners and direction marks are part of the spelling of emoji and of scripts such as Persian.
+        bool IsSpelling(char c, int index) => c is >= '\u200c' and <= '\u200f' && index > 0 && plain[index - 1] > 0xFF;
+        return plain.Where((c, index) => IsInvisible(c) && !IsSpelling(c, index)).Cast<char?>().FirstOrDefault();
     }
 
     /// <summary>Names a character that <see cref="FindCharacter"/> has found, and says what to do about it.</summary>

@@ -39,6 +39,7 @@ public class YamlMistakeTests
     [InlineData("a:\na: {}\na: 1", """{"a":1}""")]
     [InlineData("a: &a {b: 1}\nc: {<<: *a, b: 2}", """{"a":{"b":1},"c":{"b":2}}""")]
     [InlineData("<<: {a: 1}\n<<: [{b: 2}, {b: 3}]\na: 4", """{"a":4,"b":2}""")]
+    [InlineData("a: \u0645\u06cc\u200c\u0631", """{"a":"\u0645\u06cc\u200c\u0631"}""")]
     [InlineData("a: 1 # no\u00a0problem", """{"a":1}""")]
     [InlineData("a: |\n  ```\n", """{"a":"```\n"}""")]
     public void Accepts_WhenNothingIsLost(string yaml, string json) =>
