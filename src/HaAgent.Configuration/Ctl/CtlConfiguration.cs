@@ -79,7 +79,7 @@ public sealed class CtlConfiguration(JsonObject root, ImmutableArray<string> war
         );
     }
 
-    /// <summary>Returns the warnings. A mistake is only one of them, so that the operator can act in an emergency.</summary>
+    /// <summary>Returns the warnings, including the mistakes: the operator must be able to act.</summary>
     private static List<string> Check(ConfigurationSources sources, EnvironmentOverlay overlay, SettingSchema schema)
     {
         try

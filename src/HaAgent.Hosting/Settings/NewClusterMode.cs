@@ -51,7 +51,8 @@ internal static class NewClusterMode
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return $"The synchronous_mode of this new cluster depends on a file that cannot be read ({e.Message}). Make the file readable, or set bootstrap.dcs.synchronous_mode.";
+            return $"The synchronous_mode of this new cluster depends on a file that cannot be read ({e.Message}). "
+                + "Make the file readable, or set bootstrap.dcs.synchronous_mode.";
         }
     }
 

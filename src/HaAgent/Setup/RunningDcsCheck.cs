@@ -70,7 +70,8 @@ internal static class RunningDcsCheck
         {
             var commands = new AdviceCommands(local.Scope, local.Name);
             var command = commands.SetSetting(SyncSchema.Mode.Key, wanted == SyncMode.Quorum ? "quorum" : "true");
-            yield return $"bootstrap.dcs.synchronous_mode has no effect on an existing cluster, and this one is asynchronous. To turn the mode on, run: {command}";
+            yield return "bootstrap.dcs.synchronous_mode has no effect on an existing cluster, "
+                + $"and this one is asynchronous. To turn the mode on, run: {command}";
         }
     }
 
