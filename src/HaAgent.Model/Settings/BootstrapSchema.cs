@@ -32,7 +32,8 @@ public static class BootstrapSchema
     public static readonly Setting<JsonNode?> InitDb = Section.Optional("initdb", ToolOptions);
 
     /// <summary>
-    /// Lines that are appended to the <c>pg_hba.conf</c> of <c>initdb</c>, unless <c>postgresql.pg_hba</c> is set.
+    /// Lines for the <see href="docs/configure/postgresql-parameters.md#lines-in-pg_hbaconf">first pg_hba.conf</see>,
+    /// unless <c>postgresql.pg_hba</c> is set.
     /// </summary>
     public static readonly Setting<List<string>?> Hba = Section.Optional("pg_hba", Lines);
 

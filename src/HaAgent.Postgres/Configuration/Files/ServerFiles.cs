@@ -74,8 +74,8 @@ internal sealed class ServerFiles(
         ];
 
     /// <summary>
-    /// Appends <c>bootstrap.pg_hba</c> to the <c>pg_hba.conf</c> created by initdb, unless <c>postgresql.pg_hba</c> or
-    /// <c>hba_file</c> is set.
+    /// Appends <c>bootstrap.pg_hba</c> to a <c>pg_hba.conf</c> that the operator or a backup has supplied, unless
+    /// <c>postgresql.pg_hba</c> or <c>hba_file</c> is set.
     /// </summary>
     public void AppendBootstrapHba(PostgresEffectiveConfiguration configuration)
     {
@@ -106,7 +106,7 @@ internal sealed class ServerFiles(
         }
 
         var hbaLines = configuration.GetHbaLines(plan.IsPrimary, plan.IsStandbyLeader);
-        var identLines = configuration.GetIdentLines(plan.IsPrimary, plan.IsStandbyLeader);
+        var identLines = GetIdentLines(plan, isHbaManaged: hbaLines is not null);
         var managedHbaPath = ResolveManagedFile(parameters, "hba_file", "pg_hba", hbaLines, warn);
         var managedIdentPath = ResolveManagedFile(parameters, "ident_file", "pg_ident", identLines, warn);
         var hostsLines = configuration.GetHostsLines(plan.IsPrimary, plan.IsStandbyLeader);
@@ -149,6 +149,15 @@ internal sealed class ServerFiles(
         changed |= WriteLines(managedIdentPath, identLines);
         changed |= WriteLines(managedHostsPath, hostsLines);
         return changed | RemoveOverridesFromAutoConf(configuration);
+    }
+
+    /// <summary>Returns the configured lines, with the map on which the rules of a new cluster may depend.</summary>
+    private List<string>? GetIdentLines(FilePlan plan, bool isHbaManaged)
+    {
+        var lines = plan.Configuration.GetIdentLines(plan.IsPrimary, plan.IsStandbyLeader);
+        return lines is not null && !isHbaManaged && InitialHba.FindIdentLine(options) is { } map
+            ? [.. lines, map]
+            : lines;
     }
 
     /// <summary>

@@ -11,7 +11,7 @@ namespace HaAgent.Postgres.Configuration.Preflight;
 /// </remarks>
 public static class HbaCheck
 {
-    /// <summary>The rules for TCP connections that initdb creates.</summary>
+    /// <summary>Stands for the rules that initdb creates if the operator chooses a method for TCP.</summary>
     private static readonly string[] InitDbRules = ["host all,replication all localhost trust"];
 
     /// <summary>Returns one warning for each kind of connection that the rules of a primary would refuse.</summary>
@@ -39,7 +39,8 @@ public static class HbaCheck
         {
             var user = credentials.Username ?? Environment.UserName;
             var connections = database is null ? "replication connections" : $"connections to the database {database}";
-            return HbaRules.MayAccept(lines, new(database, user, options.ConnectAddress.Host, IsRemote: true))
+            var usable = credentials.Password is null ? lines.Except(InitialHba.PasswordRules) : lines;
+            return HbaRules.MayAccept(usable, new(database, user, options.ConnectAddress.Host, IsRemote: true))
                 ? null
                 : $"{origin}: no rule accepts {connections} of the user {user} from other members. {consequence}. "
                     + $"Add a rule such as \"host {database ?? "replication"} {user} NETWORK scram-sha-256\".";
@@ -124,8 +125,9 @@ public static class HbaCheck
             return ("bootstrap.dcs.postgresql.pg_hba", lines);
         }
 
+        var initDbRules = InitialHba.IsMethodChosen(options, "host") ? InitDbRules : [];
         return WouldRunInitDb(options) && options.ConfigDirectory == options.DataDirectory
-            ? ("bootstrap.pg_hba", InitDbRules.Concat(options.BootstrapHba))
+            ? ("bootstrap.pg_hba", initDbRules.Concat(options.BootstrapHba).Concat(InitialHba.PasswordRules))
             : null;
     }
 

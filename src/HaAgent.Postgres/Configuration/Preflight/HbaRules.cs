@@ -16,6 +16,11 @@ internal static partial class HbaRules
             .FirstOrDefault(verdict => verdict is not null)
         ?? false;
 
+    /// <summary>Returns whether the first rule that may decide the login asks for no authentication.</summary>
+    public static bool MayTrust(IEnumerable<string> lines, Login login) =>
+        lines.FirstOrDefault(rule => Evaluate(rule, login) is not null) is { } first
+        && GetFields(first).Skip(3).Contains("trust");
+
     public static bool IsLoopback(string host) =>
         host == "localhost"
         || (IPAddress.TryParse(host.Split('/')[0], out var address) && IPAddress.IsLoopback(address));
@@ -23,7 +28,7 @@ internal static partial class HbaRules
     /// <returns>True if the rule may accept the login, false if it is certain to reject it, otherwise null.</returns>
     private static bool? Evaluate(string rule, Login login)
     {
-        string[] fields = [.. Field().Matches(rule).Select(match => match.Value).TakeWhile(field => field != "#")];
+        var fields = GetFields(rule);
         if (fields is not [var type, var databases, var users, var address, ..])
         {
             return fields is ["include" or "include_if_exists" or "include_dir", ..] ? true : null;
@@ -41,6 +46,9 @@ internal static partial class HbaRules
 
         return matches == false ? null : true;
     }
+
+    private static string[] GetFields(string rule) =>
+        [.. Field().Matches(rule).Select(match => match.Value).TakeWhile(field => field != "#")];
 
     private static bool? MatchesDatabase(string list, Login login)
     {

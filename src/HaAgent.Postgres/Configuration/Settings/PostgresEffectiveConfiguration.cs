@@ -152,7 +152,15 @@ public sealed class PostgresEffectiveConfiguration
     /// <summary>The rewind user, with the connection options that apply to all users.</summary>
     internal UserCredentials RewindUser => AddSharedOptions(Local.Rewind);
 
-    public bool UseUnixSocket => Read(ServerSchema.UseUnixSocket);
+    /// <summary>Whether the agent connects to its server through the Unix socket. May read <c>pg_hba.conf</c>.</summary>
+    public bool UseUnixSocket => Read(ServerSchema.UseUnixSocket) || NeedsPeerLogin;
+
+    /// <summary>Over TCP, the rules of a new cluster ask for a password.</summary>
+    private bool NeedsPeerLogin =>
+        Local.Superuser.Password is null
+        && GetHbaLines(isPrimary: true) is null
+        && !_parameters.ContainsKey("hba_file")
+        && InitialHba.IsInUse(Local);
 
     /// <summary>Whether members use replication slots. Only the dynamic configuration can set this.</summary>
     public bool UseSlots => Read(SlotSchema.UseSlots);

@@ -64,7 +64,7 @@ public sealed record PostgresOptions
     public ImmutableArray<string> PostBootstrap { get; init; } = [];
 
     /// <summary>
-    /// Lines to append to the <c>pg_hba.conf</c> created by initdb. Ignored if <c>postgresql.pg_hba</c> is set.
+    /// Lines for the <c>pg_hba.conf</c> of a new cluster. Ignored if <c>postgresql.pg_hba</c> is set.
     /// </summary>
     public ImmutableArray<string> BootstrapHba { get; init; } = [];
 

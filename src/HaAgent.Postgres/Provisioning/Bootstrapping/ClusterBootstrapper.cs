@@ -61,12 +61,27 @@ internal sealed class ClusterBootstrapper(
             return problem;
         }
 
-        context.Backups.RestoreMissing(context.Configuration);
-        context.Files.AppendBootstrapHba(context.Configuration);
+        WriteAuthenticationFiles();
 
         // Keep the creation marker, the file that flags the data directory as incomplete. CompleteBootstrapAsync
         // removes the marker after it has created the roles.
         return null;
+    }
+
+    private void WriteAuthenticationFiles()
+    {
+        var options = context.Options;
+        InitialHbaWriter.Write(context.Configuration);
+        var created = context.Backups.RestoreMissing(context.Configuration);
+        var path = Path.Combine(options.ConfigDirectory, "pg_hba.conf");
+        if (options.ConfigDirectory == options.DataDirectory || created.Contains(path))
+        {
+            InitialHbaWriter.AddIdentLine(options);
+        }
+        else
+        {
+            context.Files.AppendBootstrapHba(context.Configuration);
+        }
     }
 
     private async Task<ErrorMessage?> CreateRolesAndRunScriptAsync(CancellationToken cancellationToken)
@@ -173,11 +188,7 @@ internal sealed class ClusterBootstrapper(
         var needsScramPassword =
             options.Superuser.Password is not null
             && rules.Any(line => line.Contains("scram-sha-256", StringComparison.Ordinal));
-        var hasAuthOption = options.InitDbArguments.Any(argument =>
-            argument.StartsWith("--auth=", StringComparison.Ordinal)
-            || argument.StartsWith("--auth-host", StringComparison.Ordinal)
-        );
-        if (!needsScramPassword || hasAuthOption)
+        if (!needsScramPassword || InitialHba.IsMethodChosen(options, "host"))
         {
             return false;
         }
