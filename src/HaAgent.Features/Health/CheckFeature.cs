@@ -26,6 +26,7 @@ internal sealed class CheckFeature : IAgentFeature
         IEnumerable<Finding> findings =
         [
             .. CheckConfiguredApi(check.Local),
+            .. HostChecks.CheckPasswords(root),
             .. HostChecks.CheckFencing(root, !FencingSchema.IsGuardEnabled.ReadOrDefault(root), deviceError),
             .. CertificateChecks.CheckConfigured(root, TimeProvider.System.GetUtcNow()),
         ];

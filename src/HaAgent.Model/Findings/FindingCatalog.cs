@@ -719,6 +719,9 @@ public static class FindingCatalog
     /// </summary>
     public static readonly FindingKind ApiOpen = Add("api_open", Security, Setup);
 
+    /// <summary>A password is <c>change-me</c> or a variant from earlier examples. A new cluster refuses it.</summary>
+    public static readonly FindingKind ExamplePassword = Add("example_password", Security, Setup);
+
     /// <summary>
     /// <c>pg_hba.conf</c> or PgBouncer admits other hosts without authentication. This is no audit of the rules: behind
     /// a proxy, for example, PostgreSQL sees only the proxy's address, so a rule that trusts the local host may admit

@@ -8,6 +8,7 @@ using HaAgent.Model.Findings;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Model.Values;
+using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Postgres.Connections.Sql;
 using HaAgent.Setup.Validation;
 
@@ -40,6 +41,11 @@ internal static class RunningDcsCheck
         var dynamic = CheckedConfig.Validate(stored ?? BootstrapOptions.Read(local.Root).Dcs);
         validation.Warn(stored is null ? [] : DescribeStoredSettings(dynamic));
         validation.Warn(stored is null ? [] : CompareSyncMode(local, dynamic.Document));
+        if (WouldCreateCluster(validation, cluster, dynamic) && ExamplePasswords.FindObstacle(local.Root) is { } text)
+        {
+            validation.Problems.Add($"{text}.");
+        }
+
         if (HaSettingsReader.Read(dynamic.Document, local.ToLocalSettings()) is HaSettingsResult.Accepted accepted)
         {
             var migration = new MigrationCheck(local, dynamic.Document, accepted.Settings, cluster?.Members ?? []);
@@ -50,6 +56,15 @@ internal static class RunningDcsCheck
             validation.Warn(findings.Select(finding => finding.ToString()));
             validation.Warn(await migration.GetWarningsAsync(clock, cancellationToken));
         }
+    }
+
+    /// <summary>A standby cluster is not new in this sense, because it needs the passwords of its source.</summary>
+    private static bool WouldCreateCluster(ValidationContext validation, ClusterState? cluster, CheckedConfig dynamic)
+    {
+        var hasData = File.Exists(Path.Join(validation.FindString(PostgresSchema.DataDirectory.Path), "PG_VERSION"));
+        return cluster is { Initialize: null, Leader: null }
+            && !hasData
+            && StandbyCluster.FindSection(dynamic.Document) is null;
     }
 
     private static IEnumerable<string> DescribeStoredSettings(CheckedConfig stored) =>

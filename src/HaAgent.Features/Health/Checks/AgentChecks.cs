@@ -64,6 +64,7 @@ internal sealed class AgentChecks(
     private IEnumerable<Finding> CheckAgent(CheckContext context) =>
         [
             .. HostChecks.CheckApi(context.Options.Rest),
+            .. HostChecks.CheckPasswords(context.Options.Local.Root),
             .. HostChecks.CheckFencing(context.Options.Local.Root, guard.Latest.IsOff, guard.Watchdog.DeviceError),
             .. HostChecks.CheckRewind(context),
             .. HostChecks.CheckJournal(events.Journal.Fault),

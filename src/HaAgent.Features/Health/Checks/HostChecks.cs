@@ -40,6 +40,18 @@ internal static class HostChecks
         }
     }
 
+    public static IEnumerable<Finding> CheckPasswords(JsonObject root)
+    {
+        if (ExamplePasswords.FindPaths(root) is [_, ..] paths)
+        {
+            yield return FindingCatalog.ExamplePassword.Warning(
+                $"a public password from the examples is in use: {string.Join(", ", paths)}",
+                "Replace it on all members. For a database user, also run ALTER ROLE.",
+                command: null
+            );
+        }
+    }
+
     /// <remarks>The HA loop reports a missing guard and a required watchdog, because they prevent leading.</remarks>
     public static IEnumerable<Finding> CheckFencing(JsonObject root, bool isGuardOff, string? deviceError)
     {

@@ -109,7 +109,9 @@ internal sealed class CheckRunner(
             readings = readings with { DcsVoters = readings.DcsVoters?.Select(voter => voter.AsOf(now)).ToArray() };
         }
 
-        return ([.. GetFindings().Select(finding => (finding with { Detail = null }).ToPrintable())], readings);
+        // Any client can read these findings, and must not learn that it can guess a password.
+        var findings = GetFindings().Where(finding => finding.Kind != FindingCatalog.ExamplePassword);
+        return ([.. findings.Select(finding => (finding with { Detail = null }).ToPrintable())], readings);
     }
 
     /// <summary>Returns what the last runs have observed, with its present age.</summary>

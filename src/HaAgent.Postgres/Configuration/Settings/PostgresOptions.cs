@@ -51,6 +51,9 @@ public sealed record PostgresOptions
     /// <summary>Whether the configuration has a <c>bootstrap</c> section, so the node may create a cluster.</summary>
     internal bool HasBootstrapSection { get; init; }
 
+    /// <summary>Why the configured passwords do not allow the creation of a cluster, or null.</summary>
+    internal string? PasswordObstacle { get; init; }
+
     /// <summary>The arguments of initdb, without the data directory and the user name.</summary>
     public ImmutableArray<string> InitDbArguments { get; init; } = [];
 
@@ -137,6 +140,7 @@ public sealed record PostgresOptions
             Replication = ReadUser(UserSchema.Replication),
             Rewind = hasRewindUser ? ReadUser(UserSchema.Rewind) : superuser,
             HasBootstrapSection = bootstrap is not null,
+            PasswordObstacle = ExamplePasswords.FindObstacle(root),
             InitDbArguments = [.. initDbArguments],
             BootstrapMethod = BootstrapMethod.Read(bootstrap),
             ReplacesSource = BootstrapSchema.ReplacesSource.Read(root),
@@ -168,6 +172,7 @@ public sealed record PostgresOptions
             Superuser = reloaded.Superuser,
             Replication = reloaded.Replication,
             Rewind = reloaded.Rewind,
+            PasswordObstacle = reloaded.PasswordObstacle,
             DivergedWal = reloaded.DivergedWal,
             Tuning = reloaded.Tuning,
             UpgradeBinDirectory = reloaded.UpgradeBinDirectory,

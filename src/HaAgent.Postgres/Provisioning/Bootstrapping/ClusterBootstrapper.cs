@@ -28,10 +28,17 @@ internal sealed class ClusterBootstrapper(
     private static readonly TimeSpan RoleCreationTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ScriptTimeout = TimeSpan.FromHours(1);
 
-    public Task<StepResult> InitializeAsync(CancellationToken cancellationToken) =>
-        context.Options.BootstrapMethod is { } method
+    public Task<StepResult> InitializeAsync(CancellationToken cancellationToken)
+    {
+        if (context.Options.PasswordObstacle is { } obstacle)
+        {
+            return StepRunner.RunAsync(context, "bootstrap", () => Task.FromResult<ErrorMessage?>(obstacle));
+        }
+
+        return context.Options.BootstrapMethod is { } method
             ? customBootstrap.InitializeAsync(method, cancellationToken)
             : StepRunner.RunAsync(context, "initdb", () => InitDbAsync(cancellationToken));
+    }
 
     public Task<StepResult> CompleteBootstrapAsync(CancellationToken cancellationToken) =>
         StepRunner.RunAsync(context, "creating users", () => CreateRolesAndRunScriptAsync(cancellationToken));
