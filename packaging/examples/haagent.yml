@@ -1,4 +1,5 @@
 # Configuration of one node in a three-node cluster. This file also works with Patroni.
+# Replace each password, for example with the output of "openssl rand -hex 16".
 scope: batman
 namespace: /service/
 name: node1
@@ -8,10 +9,15 @@ restapi:
   connect_address: 10.0.0.1:8008
   authentication:
     username: operator
-    password: change-me
+    password: '#FIXME'
 
+# Whoever can write to etcd controls the cluster, so etcd must require a certificate. See docs/start/manual-setup.md.
 etcd3:
   hosts: [10.0.0.1:2379, 10.0.0.2:2379, 10.0.0.3:2379]
+  protocol: https
+  cacert: /etc/ssl/demo/ca.crt
+  cert: /etc/ssl/demo/host.crt
+  key: /etc/ssl/demo/host.key
 
 # To use Consul, replace the etcd3 section with this one.
 #consul:
@@ -43,13 +49,13 @@ postgresql:
   authentication:
     superuser:
       username: postgres
-      password: change-me
+      password: '#FIXME'
     replication:
       username: replicator
-      password: change-me
+      password: '#FIXME'
     rewind:
       username: rewind_user
-      password: change-me
+      password: '#FIXME'
   parameters:
     unix_socket_directories: /run/postgresql
   pg_hba:

@@ -78,7 +78,9 @@ internal sealed class ComposeProject : IAsyncDisposable
             mkdir -p ../../artifacts/publish
             cp "$1" "$1-guard" "$2" ../../artifacts/publish
             cp "$3/.dockerignore" ../..
-            cp "$3"/packaging/container/* .
+            cp -r "$3"/packaging/container/* .
+            ./make-secrets.sh
+            rm .env # The environment has the passwords.
             if ! podman image exists "$BASE"; then
               container=$(buildah from scratch)
               buildah add "$container" "$4" /
@@ -114,6 +116,10 @@ internal sealed class ComposeProject : IAsyncDisposable
             $"host=127.0.0.1 port={port} user=postgres password={Password} connect_timeout=10",
             sql
         );
+
+    /// <summary>Requests a URL from the containers' host, and returns curl's output and errors.</summary>
+    public Task<string> CurlAsync(params string[] arguments) =>
+        RunScriptAsync($"{InNamespace} curl -ksS --noproxy '*' --max-time 30 \"$@\" 2>&1 || true", arguments);
 
     public async ValueTask DisposeAsync()
     {

@@ -28,6 +28,7 @@ public sealed class ComposeTests : IAsyncLifetime
         await Project.StartAsync();
 
         var first = await WaitForHealthyClusterAsync();
+        await AssertEtcdNeedsCertificateAsync();
         await ExecuteAsync(first, "haagentctl edit-config --force -s ttl=20 -s loop_wait=2 -s retry_timeout=8");
         await WaitForQueryAsync(WritePort, "CREATE TABLE IF NOT EXISTS t AS SELECT 42 AS id; TABLE t", "42");
         await WaitForQueryAsync(ReadPort, "SELECT pg_is_in_recovery() FROM t", "t");
@@ -46,6 +47,18 @@ public sealed class ComposeTests : IAsyncLifetime
         await SignalAgentAsync(second, "KILL");
         Assert.NotEqual(second, await WaitForHealthyClusterAsync());
         await WaitForQueryAsync(WritePort, "INSERT INTO t VALUES (43); SELECT min(id) FROM t", "42");
+    }
+
+    private async Task AssertEtcdNeedsCertificateAsync()
+    {
+        const string Format = "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}";
+        var address = await Project.PodmanAsync("inspect", "-f", Format, ComposeProject.GetContainerName("etcd1"));
+        foreach (var url in (string[])[$"https://{address}:2379/version", $"https://{address}:2380/version"])
+        {
+            var admitted = await Project.CurlAsync(url, "-E", "secrets/etcd/tls.crt", "--key", "secrets/etcd/tls.key");
+            Assert.Contains("etcdserver", admitted, StringComparison.Ordinal);
+            Assert.DoesNotContain("etcdserver", await Project.CurlAsync(url), StringComparison.Ordinal);
+        }
     }
 
     private async Task AssertStopsInOrderAsync(string leader)

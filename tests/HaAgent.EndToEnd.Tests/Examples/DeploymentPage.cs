@@ -12,8 +12,6 @@ internal sealed partial class DeploymentPage(string path)
     /// <summary>The second-level headings, in their order.</summary>
     public IReadOnlyList<string> Headings => [.. _text.Split("\n## ").Skip(1).Select(text => text.Split('\n')[0])];
 
-    public bool HasSection(string heading) => Headings.Contains(heading);
-
     /// <summary>Returns the shell blocks below a second-level heading, in their order.</summary>
     /// <remarks>The first line of a block names its hosts, as in <c># On db1 and db2:</c>.</remarks>
     public IReadOnlyList<(IReadOnlyList<string> Hosts, string Script)> GetSteps(string heading)

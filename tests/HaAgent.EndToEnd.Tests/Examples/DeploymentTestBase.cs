@@ -31,6 +31,9 @@ public abstract class DeploymentTestBase(string example) : IAsyncLifetime
 
     private protected IEnumerable<DeploymentHost> Servers => Deployment.Hosts.Where(host => host.Role == "db");
 
+    /// <summary>A script that changes the example's files before the installation.</summary>
+    protected virtual string Edits => "";
+
     public async ValueTask InitializeAsync() => _deployment = await ReferenceDeployment.CreateAsync(example);
 
     public async ValueTask DisposeAsync()
@@ -55,7 +58,7 @@ public abstract class DeploymentTestBase(string example) : IAsyncLifetime
     /// <param name="entryPoints">The <c>ADDRESS:PORT</c> pairs that the application tries in turn.</param>
     protected async Task InstallAsync(params string[] entryPoints)
     {
-        await Deployment.InstallAsync();
+        await Deployment.InstallAsync(Edits);
         var leader = await WaitUntilHealthyAsync();
 
         // The standbys would otherwise log each write of the witness as an error.
@@ -85,6 +88,34 @@ public abstract class DeploymentTestBase(string example) : IAsyncLifetime
         _application = WriterClient.Start(targets, TimeSpan.FromMilliseconds(20));
         await WaitForCommitAsync();
         await Deployment.RunSectionAsync("Connect");
+    }
+
+    /// <summary>Asserts that etcd's client port and peer port admit only the holders of a certificate.</summary>
+    protected Task AssertEtcdRefusesStrangersAsync() =>
+        AssertRefusesStrangersAsync(
+            """-d '{"key": "eA=="}' SCHEME://10.0.0.11:2379/v3/kv/put""",
+            "SCHEME://10.0.0.12:2379/version",
+            "SCHEME://10.0.0.12:2380/version"
+        );
+
+    /// <summary>Asserts that each request from db1 succeeds with the host's key, and fails for another user.</summary>
+    /// <param name="requests">The arguments of curl, with <c>SCHEME</c> in place of the scheme.</param>
+    protected async Task AssertRefusesStrangersAsync(params string[] requests)
+    {
+        const string Curl = "curl -fksS --noproxy '*' --max-time 30 -o /dev/null";
+        const string Certificate = "--cert /etc/ssl/demo/host.crt --key /etc/ssl/demo/host.key";
+        var host = Deployment["db1"];
+        foreach (var request in requests)
+        {
+            var secure = request.Replace("SCHEME", "https", StringComparison.Ordinal);
+            var plain = request.Replace("SCHEME", "http", StringComparison.Ordinal);
+            await host.RunAsync($"{Curl} {Certificate} {secure}");
+            foreach (var attempt in (string[])[plain, secure, $"{Certificate} {secure}"])
+            {
+                var script = $"runuser -u nobody -- {Curl} {attempt} 2>/dev/null && echo admitted || echo refused";
+                Assert.Equal((attempt, "refused"), (attempt, await host.RunAsync(script)));
+            }
+        }
     }
 
     protected Task WaitForCommitAsync() => Application.WaitForCommitAsync(Timeout);

@@ -7,6 +7,7 @@ public class HaProxyKeepalivedExampleTests() : DeploymentTestBase("haproxy-keepa
     public async Task ServesWrites_ThroughSwitchoverAndLossOfHostAndProxy()
     {
         await InstallAsync($"{FloatingAddress}:5000");
+        await AssertEtcdRefusesStrangersAsync();
         await SwitchOverAsync("with health checks only");
         await LoseAndRestoreLeaderHostAsync();
         await KillActiveProxyAsync();

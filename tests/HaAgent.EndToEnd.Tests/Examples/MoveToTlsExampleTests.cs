@@ -3,13 +3,21 @@ namespace HaAgent.EndToEnd.Tests.Examples;
 /// <summary>Runs docs/configure/move-to-tls.md.</summary>
 public class MoveToTlsExampleTests() : DeploymentTestBase("haproxy-keepalived")
 {
-    private const string Psql = "PGPASSWORD=change-me-app psql -U app";
-
     private const string DescribeServerAndLock = """
         head -n1 /var/lib/postgresql/*/demo/postmaster.pid
         [[ ! -e /etc/ssl/demo/etcdctl.env ]] || . /etc/ssl/demo/etcdctl.env
         etcdctl get /service/demo/leader -w fields | grep -E '"(Value|CreateRevision)"'
         """;
+
+    /// <summary>Removes the protection of etcd, which a cluster from an older guide does not have.</summary>
+    protected override string Edits =>
+        """
+            sed -Ei 's/https:/http:/g; /CERT|_FILE=/d; /LISTEN_CLIENT/ s|$|,http://127.0.0.1:2379|' db?/default/etcd
+            sed -Ei '/^  (protocol|cacert|cert|key):/d' db/haagent/haagent.yml
+            : >db/profile.d/etcdctl.sh
+            """;
+
+    private string Psql => $"PGPASSWORD={Deployment.AppPassword} psql -U app";
 
     [Fact]
     public async Task KeepsLeaderAndWrites_AndFailsOverAfterwards()
@@ -22,6 +30,7 @@ public class MoveToTlsExampleTests() : DeploymentTestBase("haproxy-keepalived")
 
         await FollowPageAsync();
         await AssertEveryConnectionNeedsTlsAsync();
+        await AssertEtcdRefusesStrangersAsync();
 
         await WaitForCommitAsync();
         RecordWriteGap("the move to TLS", start);

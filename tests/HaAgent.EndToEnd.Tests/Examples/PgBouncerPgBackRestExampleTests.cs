@@ -7,6 +7,7 @@ public class PgBouncerPgBackRestExampleTests() : DeploymentTestBase("pgbouncer-p
     public async Task ServesWritesAndRestores_ThroughUpgradeAndLossOfHostAndProxies()
     {
         await InstallAsync($"{FloatingAddress}:5000");
+        await AssertEtcdRefusesStrangersAsync();
         await Deployment.RunSectionAsync("Take the first backup");
         await UpgradeAsync();
         await ReinitializeFromBackupAsync();

@@ -14,7 +14,7 @@ namespace HaAgent.EndToEnd.Tests.Examples;
 internal sealed partial class ReferenceDeployment : IAsyncDisposable
 {
     private const string GatewayName = "client";
-    private const string CertificatesSection = "Create the certificates";
+    private const string SecretsSection = "Create the secrets";
     private const string InstalledExamples = "/usr/share/haagent/examples";
 
     private static readonly string Examples = Path.Join(Checkout.RootDirectory, "packaging/examples");
@@ -52,6 +52,9 @@ internal sealed partial class ReferenceDeployment : IAsyncDisposable
     /// <summary>The directory with the journal of each host.</summary>
     public string LogDirectory => _directory.Path;
 
+    /// <summary>The password of the role <c>app</c>, which exists after <see cref="InstallAsync"/>.</summary>
+    public string AppPassword => File.ReadAllText(Path.Join(WorkingCopy, "passwords/app")).TrimEnd();
+
     /// <summary>The operator's copy of the example.</summary>
     private string WorkingCopy => _directory.GetFilePath("example");
 
@@ -80,14 +83,12 @@ internal sealed partial class ReferenceDeployment : IAsyncDisposable
     }
 
     /// <summary>Boots the hosts, copies the files to them, and runs the page's section "Install".</summary>
-    public async Task InstallAsync()
+    /// <param name="edits">A script that changes the operator's copy of the example.</param>
+    public async Task InstallAsync(string edits)
     {
         await _gateway.ConnectAsync();
-        await RunOnWorkstationAsync($"cp -r {ShellText.Quote(Path.Join(Examples, _name))}/. .");
-        foreach (var (_, script) in _page.HasSection(CertificatesSection) ? _page.GetSteps(CertificatesSection) : [])
-        {
-            await RunOnWorkstationAsync(script);
-        }
+        await RunOnWorkstationAsync($"cp -r {ShellText.Quote(Path.Join(Examples, _name))}/. .\n{edits}");
+        await RunOnWorkstationAsync(_page.GetSteps(SecretsSection).Single().Script);
 
         await Task.WhenAll(Hosts.Select(PrepareAsync));
         await RunSectionAsync("Install");
@@ -121,7 +122,7 @@ internal sealed partial class ReferenceDeployment : IAsyncDisposable
             Port = port,
             Database = "app",
             Username = "app",
-            Password = "change-me-app",
+            Password = AppPassword,
             GssEncryptionMode = GssEncryptionMode.Disable,
             Pooling = false,
             Timeout = 5,

@@ -9,6 +9,7 @@ public class SynchronousExampleTests() : DeploymentTestBase("synchronous")
     public async Task LosesNoCommit_ThroughSwitchoverAndLossOfOneOrTwoHosts()
     {
         await InstallAsync("10.0.0.21:5000");
+        await AssertEtcdRefusesStrangersAsync();
         await AssertOldSettingsAreAcceptedAsync();
         await SwitchOverAsync("with health checks only");
         await LoseAndRestoreLeaderHostAsync();
@@ -23,7 +24,8 @@ public class SynchronousExampleTests() : DeploymentTestBase("synchronous")
         var leader = await WaitUntilHealthyAsync();
         Assert.True(leader.HasLogged("bootstrap.users: is ignored"));
         Assert.Equal("128MB", await leader.QueryAsync("SHOW wal_keep_size"));
-        Assert.Equal(leader.Name, await leader.RunAsync("etcdctl get --print-value-only /db/demo/leader"));
+        const string ReadLeader = ". /etc/profile.d/etcdctl.sh; etcdctl get --print-value-only /db/demo/leader";
+        Assert.Equal(leader.Name, await leader.RunAsync(ReadLeader));
         var segment = await leader.QueryAsync("SELECT pg_walfile_name(pg_switch_wal())");
         await leader.WaitUntilAsync($"test -f /var/lib/postgresql/archive/{segment}");
     }

@@ -10,6 +10,7 @@ public class TlsExampleTests() : DeploymentTestBase("tls")
     public async Task ServesWritesOverTls_ThroughSwitchoverAndLossOfHostAndProxy()
     {
         await InstallAsync("10.0.0.21:5000");
+        await AssertEtcdRefusesStrangersAsync();
         await AssertEveryConnectionNeedsTlsAsync();
         await WaitForPreferredStandbyAsync();
         await SwitchOverAsync("with health checks only");

@@ -9,3 +9,15 @@ bind_addr = "{{ GetPrivateInterfaces | exclude \"address\" \"^10.0.0.100\" | att
 # Consul destroys the sessions of an agent that leaves, so a restart of Consul would otherwise fence the primary.
 leave_on_terminate      = false
 skip_leave_on_interrupt = true
+
+# Whoever can write to Consul controls the cluster, so its API and its servers require a certificate from the CA.
+ca_file         = "/etc/ssl/demo/ca.crt"
+cert_file       = "/etc/ssl/demo/host.crt"
+key_file        = "/etc/ssl/demo/host.key"
+verify_incoming = true
+verify_outgoing = true
+
+ports {
+  http  = -1
+  https = 8501
+}

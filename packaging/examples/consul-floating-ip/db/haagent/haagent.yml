@@ -5,10 +5,13 @@ restapi:
   listen: 0.0.0.0:8008
   authentication:
     username: operator
-    password: change-me-operator
+    password_file: /etc/haagent/operator-password
 
 consul:
-  host: 127.0.0.1:8500
+  url: https://localhost:8501
+  cacert: /etc/ssl/demo/ca.crt
+  cert: /etc/ssl/demo/host.crt
+  key: /etc/ssl/demo/host.key
   register_service: true      # primary.demo.service.consul resolves to the primary
 
 bootstrap:
@@ -37,17 +40,17 @@ postgresql:
   authentication:
     superuser:
       username: postgres
-      password: change-me-superuser
+      password_file: /etc/haagent/superuser-password
     replication:
       username: replicator
-      password: change-me-replication
+      password_file: /etc/haagent/replication-password
 
 haagent:
   pgbouncer:
     poolers: [10.0.0.21:6432, 10.0.0.22:6432]
     authentication:
       username: haagent
-      password: change-me-pgbouncer
+      password_file: /etc/haagent/pgbouncer-password
   floating_ip:
     address: 10.0.0.100
     interface: eth0

@@ -2,7 +2,10 @@
 scope: demo
 
 consul:
-  host: 127.0.0.1:8500
+  url: https://localhost:8501
+  cacert: /etc/ssl/demo/ca.crt
+  cert: /etc/ssl/demo/host.crt
+  key: /etc/ssl/demo/host.key
 
 haagent:
   pgbouncer:
@@ -10,4 +13,4 @@ haagent:
     databases_file: /etc/pgbouncer/leader/databases.ini
     authentication:
       username: haagent
-      password: change-me-pgbouncer
+      password_file: /etc/haagent/pgbouncer-password

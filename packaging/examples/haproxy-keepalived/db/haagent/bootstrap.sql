@@ -1,3 +1,4 @@
 -- The agent runs this script once, when it has created the cluster.
-CREATE ROLE app LOGIN PASSWORD 'change-me-app';
+\set password `cat /etc/haagent/app-password`
+CREATE ROLE app LOGIN PASSWORD :'password';
 CREATE DATABASE app OWNER app;

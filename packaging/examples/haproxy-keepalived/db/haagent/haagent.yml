@@ -5,10 +5,14 @@ restapi:
   listen: 0.0.0.0:8008
   authentication:
     username: operator
-    password: change-me-operator
+    password_file: /etc/haagent/operator-password
 
 etcd3:
   hosts: [10.0.0.11:2379, 10.0.0.12:2379, 10.0.0.13:2379]
+  protocol: https
+  cacert: /etc/ssl/demo/ca.crt
+  cert: /etc/ssl/demo/host.crt
+  key: /etc/ssl/demo/host.key
 
 bootstrap:
   dcs:
@@ -36,7 +40,7 @@ postgresql:
   authentication:
     superuser:
       username: postgres
-      password: change-me-superuser
+      password_file: /etc/haagent/superuser-password
     replication:
       username: replicator
-      password: change-me-replication
+      password_file: /etc/haagent/replication-password

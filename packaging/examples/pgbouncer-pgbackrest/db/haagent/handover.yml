@@ -6,6 +6,6 @@ haagent:
     databases_file: /etc/pgbouncer/leader/databases.ini
     authentication:
       username: haagent
-      password: change-me-pgbouncer
+      password_file: /etc/haagent/pgbouncer-password
   # haagentctl doctor checks that the applications reach the primary here.
   client_addresses: [10.0.0.100:5000]

@@ -6,11 +6,15 @@ restapi:
   listen: 0.0.0.0:8008
   authentication:
     username: operator
-    password: change-me-operator
+    password_file: /etc/haagent/operator-password
 
 # The agent accepts this name from older guides, but uses the v3 API. In a new file, write etcd3.
 etcd:
   hosts: 10.0.0.11:2379,10.0.0.12:2379,10.0.0.13:2379
+  protocol: https
+  cacert: /etc/ssl/demo/ca.crt
+  cert: /etc/ssl/demo/host.crt
+  key: /etc/ssl/demo/host.key
 
 bootstrap:
   dcs:
@@ -42,7 +46,7 @@ bootstrap:
   # This section is ignored with a warning, as in Patroni 4. post_bootstrap creates the role instead.
   users:
     app:
-      password: change-me-app
+      options: [createdb]
   initdb:
     - encoding: UTF8
     - data-checksums
@@ -57,7 +61,7 @@ postgresql:
   authentication:
     superuser:
       username: postgres
-      password: change-me-superuser
+      password_file: /etc/haagent/superuser-password
     replication:
       username: replicator
-      password: change-me-replication
+      password_file: /etc/haagent/replication-password

@@ -45,12 +45,12 @@ postgresql:
   authentication:
     superuser:
       username: postgres
-      password: change-me-superuser
+      password_file: /etc/haagent/superuser-password
       sslmode: verify-full
       sslrootcert: /etc/ssl/demo/ca.crt
     replication:
       username: replicator
-      password: change-me-replication
+      password_file: /etc/haagent/replication-password
       sslmode: verify-full
       sslrootcert: /etc/ssl/demo/ca.crt
   basebackup:
