@@ -23,8 +23,9 @@ internal static class InitialHba
     /// <summary>Returns whether <c>bootstrap.initdb</c> chooses the method for a type of connection.</summary>
     /// <param name="type"><c>local</c> or <c>host</c>.</param>
     public static bool IsMethodChosen(PostgresOptions options, string type) =>
-        options.InitDbArguments.Any(argument => argument.Split('=')[0] is var name
-            && (name == "--auth" || name == $"--auth-{type}"));
+        options.InitDbArguments.Any(argument =>
+            argument.Split('=')[0] is var name && (name == "--auth" || name == $"--auth-{type}")
+        );
 
     /// <summary>Returns the rule that admits the agent's operating system user as the superuser.</summary>
     public static string GetPeerRule(PostgresOptions options) =>

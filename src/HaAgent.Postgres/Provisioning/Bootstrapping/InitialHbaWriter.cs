@@ -16,8 +16,9 @@ internal static class InitialHbaWriter
         var chosen = LosslessText
             .ReadFile(path)
             .Split('\n')
-            .Where(line => line.Split(' ')[0] is ("local" or "host") and var type
-                && InitialHba.IsMethodChosen(options, type));
+            .Where(line =>
+                line.Split(' ')[0] is ("local" or "host") and var type && InitialHba.IsMethodChosen(options, type)
+            );
 
         // The first matching rule applies, so the operator's rules must precede the general ones.
         string[] rules = [.. chosen, .. options.BootstrapHba];

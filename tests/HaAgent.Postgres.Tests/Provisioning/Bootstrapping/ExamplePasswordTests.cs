@@ -36,7 +36,8 @@ public class ExamplePasswordTests
     private static Action<JsonObject> SetPassword(string path, string password) =>
         configuration =>
         {
-            var user = path.Split('.').Aggregate((JsonNode)configuration, (node, key) => node[key] ??= new JsonObject());
+            var user = path.Split('.')
+                .Aggregate((JsonNode)configuration, (node, key) => node[key] ??= new JsonObject());
             user["password"] = password;
         };
 }

@@ -94,7 +94,8 @@ public class InitialHbaTests
 
     private static async Task<bool> LogsInWithoutPasswordAsync(TestServer server, string host)
     {
-        var login = $"host={host} port={server.Options.Port} user='{server.Options.Superuser.Username}' dbname=postgres";
+        var login =
+            $"host={host} port={server.Options.Port} user='{server.Options.Superuser.Username}' dbname=postgres";
         var result = await CommandRunner.RunAsync(Psql, ["-Xw", "-c", "SELECT", login], TestServer.WaitTimeout);
         return result.ExitCode == 0;
     }
