@@ -109,10 +109,12 @@ internal sealed class CheckRunner(
             readings = readings with { DcsVoters = readings.DcsVoters?.Select(voter => voter.AsOf(now)).ToArray() };
         }
 
-        // Any client can read these findings, and must not learn that it can guess a password.
-        var findings = GetFindings().Where(finding => finding.Kind != FindingCatalog.ExamplePassword);
+        var findings = GetFindings().Where(IsPublic);
         return ([.. findings.Select(finding => (finding with { Detail = null }).ToPrintable())], readings);
     }
+
+    /// <summary>An anonymous client must not learn that it can guess a password.</summary>
+    public static bool IsPublic(Finding finding) => finding.Kind != FindingCatalog.ExamplePassword;
 
     /// <summary>Returns what the last runs have observed, with its present age.</summary>
     public MemberReadings GetReadings() =>

@@ -75,6 +75,7 @@ internal sealed partial class FindingPublisher(
         await _clusterCheck.RunIfDueAsync(context, situation);
         var findings = checks
             .GetFindings()
+            .Where(CheckRunner.IsPublic)
             .Where(finding => isReporter || finding.Member == status.Name.Value)
             .Concat(_clusterCheck.GetFindings(context));
 
