@@ -137,7 +137,9 @@ internal sealed class HaProxyConfigCommand : CtlCommand
 
         if (layout.AdminSockets.Any(socket => socket.Path is null))
         {
-            layout = layout with { AdminClients = await HaProxyAddresses.ResolveMembersAsync(layout, context) };
+            var sockets = layout.AdminSockets.Concat(options.Sockets);
+            var clients = await HaProxyAddresses.ResolveAdminClientsAsync(layout, sockets, context);
+            layout = layout with { AdminClients = clients };
         }
 
         context.Terminal.WriteLine(new HaProxyConfigWriter(layout).Format());

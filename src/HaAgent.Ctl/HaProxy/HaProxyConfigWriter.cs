@@ -65,10 +65,11 @@ internal sealed class HaProxyConfigWriter(HaProxyLayout layout)
     private static string FormatStatsSocket(HaProxySocket socket) =>
         socket.Path is { } path
             ? $"    stats socket {ShellArguments.Quote(path)} mode 660 group postgres level admin"
-            : $"    stats socket {GetInternalAddress(socket)} level admin";
+            : $"    stats socket {GetInternalAddress(socket)} mode 600 user haproxy level admin";
 
     /// <summary>A <c>stats socket</c> cannot filter its clients, so a TCP socket is a proxy to this address.</summary>
-    private static string GetInternalAddress(HaProxySocket socket) => $"abns@haagent-admin-{socket.Port}";
+    /// <remarks>It is a file, because every local user could connect to an abstract socket.</remarks>
+    private static string GetInternalAddress(HaProxySocket socket) => $"/var/lib/haproxy/haagent-{socket.Port}.sock";
 
     private IEnumerable<string> FormatAdminListener(HaProxySocket socket) =>
         [

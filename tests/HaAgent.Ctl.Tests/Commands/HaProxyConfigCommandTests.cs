@@ -128,23 +128,38 @@ public sealed class HaProxyConfigCommandTests : IDisposable
     }
 
     [Theory]
-    [InlineData("127.0.0.1", "admin")]
-    [InlineData("127.0.0.9", "")]
-    public async Task TcpAdminSocketAcceptsOnlyKnownAddresses(string source, string expected)
+    [InlineData("127.0.0.1", "127.0.0.1", "admin")]
+    [InlineData("127.0.0.1", "127.0.0.9", "")]
+    [InlineData("10.0.0.2", "127.0.0.1", "admin")]
+    [InlineData("10.0.0.21", "127.0.0.1", "")]
+    public async Task TcpAdminSocketAcceptsLoopback_OnlyOnTheHostOfAMember(string proxy, string source, string expected)
     {
         await using var haproxy = new HaProxyInstance();
         var adminPort = Ports.Lease();
         var statsPort = Ports.Lease();
-        var text = await PrintAsync(
-            "{}",
-            $"--admin-socket=127.0.0.1:{adminPort}",
+        var result = await new InProcessCtl(_cluster).RunAsync(
+            "haproxy-config",
+            "batman",
+            $"--admin-socket={proxy}:{adminPort}",
             $"--write-port={haproxy.WritePort}",
             $"--read-port={haproxy.ReadPort}",
             $"--stats-port={statsPort}"
         );
+
+        // This HAProxy has another user, directory and address.
+        var directory = Path.GetDirectoryName(haproxy.SocketPath)!;
+        var text = result
+            .Out.Replace("/var/lib/haproxy", directory, StringComparison.Ordinal)
+            .Replace(" user haproxy", "", StringComparison.Ordinal)
+            .Replace($"bind {proxy}:", "bind 127.0.0.1:", StringComparison.Ordinal);
         await haproxy.StartAsync(haproxy.GlobalSection + text);
 
         Assert.Equal(expected, await GetLevelAsync(source, adminPort));
+        Assert.Equal(
+            UnixFileMode.UserRead | UnixFileMode.UserWrite,
+            File.GetUnixFileMode(Path.Join(directory, $"haagent-{adminPort}.sock"))
+        );
+        Assert.Equal(proxy != "10.0.0.21", result.Error.Contains("every local user", StringComparison.Ordinal));
     }
 
     [Theory]
