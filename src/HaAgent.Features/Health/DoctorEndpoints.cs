@@ -1,4 +1,5 @@
 using System.Text.Json;
+using HaAgent.Features.Health.Scheduling;
 using HaAgent.Hosting.Rest.AccessControl;
 using HaAgent.Hosting.Rest.Endpoints;
 using HaAgent.Hosting.Rest.Http;
@@ -73,7 +74,9 @@ internal sealed class DoctorEndpoints : IRestEndpoints
         var mayReadDetails = await MayReadFilesAsync(request);
         return await RespondAsync(request, _diagnosis, shared =>
         {
-            var findings = shared.Findings.Select(finding => mayReadDetails ? finding : finding with { Detail = null });
+            var findings = mayReadDetails
+                ? shared.Findings
+                : shared.Findings.Where(CheckRunner.IsPublic).Select(finding => finding with { Detail = null });
             var reply = shared with { ReceivedAt = receivedAt, SentAt = _clock.GetUtcNow(), Findings = [.. findings] };
             return JsonSerializer.SerializeToUtf8Bytes(reply, DoctorJson.Default.DiagnosisReply);
         });
