@@ -119,7 +119,7 @@ internal sealed class ComposeProject : IAsyncDisposable
 
     /// <summary>Requests a URL from the containers' host, and returns curl's output and errors.</summary>
     public Task<string> CurlAsync(params string[] arguments) =>
-        RunScriptAsync($"{InNamespace} curl -ksS --noproxy '*' --max-time 30 \"$@\" 2>&1 || true", arguments);
+        RunScriptAsync($"{InNamespace} curl -ksS --http1.1 --noproxy '*' -m 30 \"$@\" 2>&1 || true", arguments);
 
     public async ValueTask DisposeAsync()
     {

@@ -102,7 +102,7 @@ public abstract class DeploymentTestBase(string example) : IAsyncLifetime
     /// <param name="requests">The arguments of curl, with <c>SCHEME</c> in place of the scheme.</param>
     protected async Task AssertRefusesStrangersAsync(params string[] requests)
     {
-        const string Curl = "curl -fksS --noproxy '*' --max-time 30 -o /dev/null";
+        const string Curl = "curl -fksS --http1.1 --noproxy '*' --max-time 30 -o /dev/null";
         const string Certificate = "--cert /etc/ssl/demo/host.crt --key /etc/ssl/demo/host.key";
         var host = Deployment["db1"];
         foreach (var request in requests)
