@@ -11,6 +11,7 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Diagnosis;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
+using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Platform.Http;
 
 namespace HaAgent.Ctl.Doctor;
@@ -226,22 +227,23 @@ internal sealed class SupportBundle(EvidenceCollector collector, ClusterEvidence
     private void AddJson(string name, JsonNode? node) =>
         _files[name] = JsonText.Spaced(_redactor.RedactJson(MaskSettings(node))) + "\n";
 
-    /// <summary>Masks the parts of a status document that come from a member's configuration.</summary>
-    private static JsonNode? MaskSettings(JsonNode? node) =>
+    /// <summary>Masks the parts of a status document that come from a configuration or from a client.</summary>
+    private JsonNode? MaskSettings(JsonNode? node) =>
         node switch
         {
             JsonArray items => new JsonArray([.. items.Select(MaskSettings)]),
-            JsonObject map => new JsonObject(
-                map.Select(pair =>
-                    KeyValuePair.Create(
-                        pair.Key,
-                        pair is { Key: "tags" or "pending_restart_reason", Value: JsonObject settings }
-                            ? new SecretRedactor().MaskConfiguration(settings)
-                            : MaskSettings(pair.Value)
-                    )
-                )
-            ),
+            JsonObject map => new JsonObject(map.Select(pair => KeyValuePair.Create(pair.Key, MaskField(pair)))),
             _ => node?.DeepClone(),
+        };
+
+    private JsonNode? MaskField(KeyValuePair<string, JsonNode?> field) =>
+        field switch
+        {
+            { Key: "tags" or "pending_restart_reason", Value: JsonObject settings } =>
+                new SecretRedactor().MaskConfiguration(settings),
+            { Key: "application_name" } when !evidence.Members.Any(member => member.Name == $"{field.Value}") =>
+                SecretMask.Text,
+            _ => MaskSettings(field.Value),
         };
 
     private void AddMissing(MemberEvidence member, string what, string? reason) =>

@@ -34,7 +34,7 @@ internal sealed class SupportFileReader(
             Read("environment.txt", () => string.Concat(local.RecognizedVariables.Select(name => name + "\n"))),
             Read("postgresql.conf", () => postgres.DescribeSettings(redactor)),
             Read("pg_hba.conf", () => redactor.RedactText(postgres.ReadHbaRules())),
-            Read("haagent.log", () => redactor.RedactText(log.Recent.Render())),
+            Read("haagent.log", () => log.Recent.Render(redactor.RedactMessage)),
             Read("postgresql.log", () => redactor.RedactPostgresLog(postgres.ReadLog())),
         ];
     }

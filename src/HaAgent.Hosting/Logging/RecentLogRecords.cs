@@ -39,8 +39,10 @@ internal sealed class RecentLogRecords
     }
 
     /// <summary>Returns the records as text, oldest first.</summary>
-    public string Render() =>
+    /// <param name="redact">Receives each message on its own.</param>
+    public string Render(Func<string, string> redact) =>
         string.Concat(
-            _records.Select(record => $"{record.At:yyyy-MM-dd HH:mm:ss.fffK} {record.Level}: {record.Message}\n")
+            from record in _records
+            select $"{record.At:yyyy-MM-dd HH:mm:ss.fffK} {record.Level}: {redact(record.Message)}\n"
         );
 }

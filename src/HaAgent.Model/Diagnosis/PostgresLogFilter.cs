@@ -1,45 +1,74 @@
 using System.Text.RegularExpressions;
-using HaAgent.Model.Settings.Dynamic;
 
 namespace HaAgent.Model.Diagnosis;
 
-/// <summary>Removes the parts of PostgreSQL's log that can contain the data of users.</summary>
+/// <summary>Reduces PostgreSQL's log to the text that is known to be the server's own.</summary>
+/// <remarks>
+/// An application can write any text at almost any level with <c>RAISE</c>, and its names can be in the line's prefix.
+/// So each line is built again from its time, its process ID, its level and a <see cref="KnownServerMessages"/> text.
+/// </remarks>
 internal static partial class PostgresLogFilter
 {
-    private const string Mask = SecretMask.Text;
-
-    /// <summary>
-    /// Keeps only the first line of each message, because statements, details and the output of commands can contain
-    /// any data. That line is cut where it begins to quote a value.
-    /// </summary>
+    /// <summary>Returns one line for each message of a log in the format stderr, csvlog or jsonlog.</summary>
     public static string RemoveUserData(string log) =>
         string.Concat(
             from line in log.Split('\n')
-            let message = PostgresMessage().Match(line)
+            let message = Message().Match(line)
             where message.Groups["level"].Value is "LOG" or "WARNING" or "ERROR" or "FATAL" or "PANIC"
-            select CutUserData(line, message) + "\n"
+            select Format(line[..message.Groups["level"].Index], message) + "\n"
         );
 
-    private static string CutUserData(string line, Match message)
-    {
-        var start = message.Length;
-        if (LoggedValue().Match(line, start) is { Success: true } value)
-        {
-            return $"{line[..(value.Index + value.Length)]} {Mask}";
-        }
+    /// <summary>Filters the rest of one of the agent's messages, from where it begins to quote the server.</summary>
+    public static string RemoveQuotedUserData(string text) =>
+        QuotationStart().Match(text) is { Success: true } start
+            ? text[..start.Index] + RemoveUserData(text[start.Index..]).TrimEnd()
+            : text;
 
-        // Errors and warnings quote the input that caused them.
-        var quote = line.IndexOfAny(['"', '\''], start);
-        return quote >= 0 && message.Groups["level"].Value is "ERROR" or "WARNING" ? line[..quote] + Mask : line;
+    private static string Format(string prefix, Match message)
+    {
+        var escaped = message.Groups["quoted"].Value;
+        var quoted = escaped
+            .Replace("\\\"", "\"", StringComparison.Ordinal)
+            .Replace("\"\"", "\"", StringComparison.Ordinal);
+        var processId = ProcessId().Match(prefix);
+        string[] fields =
+        [
+            Time().Match(prefix).Value,
+            processId.Success ? $"[{processId.Groups["id"]}]" : "",
+            $"{message.Groups["level"]}:  {KnownServerMessages.KeepKnownText(message.Groups["plain"] + quoted)}",
+        ];
+        return string.Join(' ', fields.Where(field => field.Length > 0));
     }
 
-    /// <summary>Matches up to the first label of a line. A line that begins with a tab continues a message.</summary>
-    [GeneratedRegex(@"\A(?!\t).{0,500}?\b(?<level>[A-Z]{3,}[0-9]?):  ", RegexOptions.ExplicitCapture)]
-    private static partial Regex PostgresMessage();
+    /// <summary>Matches the first label of a line. A line that begins with a tab continues a message.</summary>
+    [GeneratedRegex(
+        """
+            \A(?!\t).{0,1000}?(
+                \b(?<level>[A-Z]{3,9}[0-9]?):\s\s([0-9A-Z]{5}:\s)?(?<plain>.*)
+                | ,(?<level>[A-Z]{3,7}[0-9]?),[0-9A-Z]{5},"(?<quoted>([^"]|"")*)
+                | "error_severity":"(?<level>\w+)",("state_code":"\w+",)?"message":"(?<quoted>([^"\\]|\\.)*)
+            )
+            """,
+        RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture
+    )]
+    private static partial Regex Message();
 
     [GeneratedRegex(
-        @"\b(statement:|(execute|parse|bind) [^:]{0,100}:|plan:|AUDIT:|changed to|command ""|command\b[^"":]{0,100}:|parameter ""[^""]{0,100}"":|connection (info )?string|invalid (URI|connection option))",
+        @"[0-9]{4}(-[0-9]{2}){2} [0-9]{2}(:[0-9]{2}){2}(\.[0-9]{3})? ([A-Z]{3,5}|[-+][0-9]{2,4})\b",
         RegexOptions.ExplicitCapture
     )]
-    private static partial Regex LoggedValue();
+    private static partial Regex Time();
+
+    [GeneratedRegex("""\[(?<id>[0-9]{1,7})]|"pid":(?<id>[0-9]{1,7}),|[",],(?<id>[0-9]{1,7}),[",]""")]
+    private static partial Regex ProcessId();
+
+    /// <summary>
+    /// Matches the end of the phrases with which the agent introduces the server's log, and the start of a message
+    /// that a program has relayed.
+    /// </summary>
+    [GeneratedRegex(
+        @"(?<=the server exited (immediately|during startup): |\. From [^\n]{1,4096}:\n)|\b(LOG|INFO|NOTICE|WARNING|ERROR|FATAL|PANIC|DETAIL|HINT|QUERY|CONTEXT|STATEMENT):  ",
+        RegexOptions.ExplicitCapture
+    )]
+    private static partial Regex QuotationStart();
 }

@@ -60,13 +60,16 @@ public sealed partial class SecretRedactor(SettingSchema? schema = null)
         return Remove(text, _secrets.Concat(_parts));
     }
 
-    /// <summary>Returns a copy in which each string has passed <see cref="RedactText"/>.</summary>
+    /// <summary>Redacts one message of the agent, which may end with a quotation of PostgreSQL's log.</summary>
+    public string RedactMessage(string message) => RedactText(PostgresLogFilter.RemoveQuotedUserData(message));
+
+    /// <summary>Returns a copy in which each string has passed <see cref="RedactMessage"/>.</summary>
     public JsonNode? RedactJson(JsonNode? node) =>
         node switch
         {
             JsonObject map => new JsonObject(map.Select(pair => KeyValuePair.Create(pair.Key, RedactJson(pair.Value)))),
             JsonArray items => new JsonArray([.. items.Select(RedactJson)]),
-            _ when node?.GetValueKind() == JsonValueKind.String => RedactText(node.GetValue<string>()),
+            _ when node?.GetValueKind() == JsonValueKind.String => RedactMessage(node.GetValue<string>()),
             _ => node?.DeepClone(),
         };
 

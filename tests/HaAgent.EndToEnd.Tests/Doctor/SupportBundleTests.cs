@@ -29,11 +29,20 @@ public class SupportBundleTests : DoctorTestBase
          "tags": {"vault": "PLANTEDtag"},
          "postgresql": {
            "before_stop": "/bin/true PLANTEDstop",
-           "parameters": {"log_statement": "ddl"},
+           "parameters": {"log_statement": "ddl", "log_line_prefix": "%m [%p] %a "},
            "authentication": {"rewind": {"sslpassword": "PLANTEDkey"}},
            "pg_hba": ["local all all trust", "host replication all 127.0.0.1/32 scram-sha-256",
                       "host all x all ldap ldapserver=x ldapbasedn=y ldapbinddn=z ldapbindpasswd=PLANTEDldap",
                       "host all all 127.0.0.1/32 scram-sha-256"]}}
+        """;
+
+    private const string Raise = """
+        DO $$ BEGIN
+          SET application_name = 'PLANTEDname';
+          RAISE LOG E'PLANTEDlog\nFATAL:  PLANTEDline';
+          RAISE WARNING 'shutting down PLANTEDwarning' USING DETAIL = 'PLANTEDdetail', HINT = 'PLANTEDhint';
+          RAISE 'card PLANTEDraise' USING ERRCODE = '42501';
+        END $$
         """;
 
     [Fact]
@@ -90,10 +99,11 @@ public class SupportBundleTests : DoctorTestBase
         await leader.QueryAsync("ALTER SYSTEM SET primary_conninfo = 'host=x password=PLANTEDconninfo'");
         await leader.QueryAsync("SELECT pg_reload_conf()::text, pg_switch_wal()::text");
         await Assert.ThrowsAsync<PostgresException>(() => leader.QueryAsync("SELECT 'PLANTEDinput'::int"));
+        await Assert.ThrowsAsync<PostgresException>(() => leader.QueryAsync(Raise));
         await File.AppendAllTextAsync(Path.Combine(leader.DataDirectory, "postgresql.base.conf"), "# PLANTEDcomment\n");
         string[] logged = ["PLANTEDarchive", "PLANTEDcallback", "PLANTEDstatement", "PLANTEDconninfo", "PLANTEDinput"];
         await Eventually.HoldsAsync("the secrets are in the log", LongTimeout, () =>
-            logged.All(secret => CountLogLines(leader, secret) > 0)
+            logged.Concat(["PLANTEDraise", "PLANTEDname"]).All(secret => CountLogLines(leader, secret) > 0)
         );
     }
 

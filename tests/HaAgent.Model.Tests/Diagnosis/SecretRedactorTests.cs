@@ -80,32 +80,5 @@ public class SecretRedactorTests
         Assert.Equal(log.Replace("postgres ", "<masked> ", StringComparison.Ordinal), redacted);
     }
 
-    [Fact]
-    public void KeepsOnlyTheMessagesOfPostgresLog()
-    {
-        string[] log =
-        [
-            "12:00 [7] FATAL:  password authentication failed for user \"app\"",
-            "12:00 [7] ERROR:  invalid input syntax for type integer: \"hunter2\"",
-            "12:00 [7] STATEMENT:  SELECT 'LOG:  hunter2",
-            "\tLOG:  hunter2'",
-            "12:00 [7] DETAIL:  Key (card)=(hunter2) already exists.",
-            "12:00 [7] LOG:  duration: 1 ms  execute <unnamed>: SELECT 'hunter2'",
-            "12:00 [7] LOG:  parameter \"app.x\" changed to \"hunter2\"",
-            "the output of a command: hunter2",
-        ];
-
-        Assert.Equal(
-            """
-            12:00 [7] FATAL:  password authentication failed for user "app"
-            12:00 [7] ERROR:  invalid input syntax for type integer: <masked>
-            12:00 [7] LOG:  duration: 1 ms  execute <unnamed>: <masked>
-            12:00 [7] LOG:  parameter "app.x" changed to <masked>
-
-            """,
-            new SecretRedactor().RedactPostgresLog(string.Join('\n', log))
-        );
-    }
-
     private static JsonObject Parse(string json) => JsonNode.Parse(json)!.AsObject();
 }

@@ -48,7 +48,8 @@ public sealed class ServerFileReader
 
     /// <summary>Returns the end of the postmaster's output and of the logging collector's current file.</summary>
     public string ReadLog() =>
-        ReadTail(_context.Options.PostmasterLog) + (_context.FindCollectorLog() is { } path ? ReadTail(path) : "");
+        ReadTail(_context.Options.PostmasterLog)
+        + (_context.FindCollectorLog(anyFormat: true) is { } path ? ReadTail(path) : "");
 
     /// <summary>The options of a rule can hold the password of an LDAP or RADIUS server.</summary>
     private static string MaskOptions(string rule)
