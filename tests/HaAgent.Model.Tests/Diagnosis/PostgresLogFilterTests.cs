@@ -51,7 +51,11 @@ public class PostgresLogFilterTests
         Assert.Equal($"{Prefix}FATAL:  role <masked> does not exist\n", new SecretRedactor().RedactPostgresLog(line));
 
     [Theory]
-    [InlineData("the server exited during startup: ", $"hunter2'\n{Prefix}hunter2 LOG:  hunter2", $"{Prefix}LOG:  <masked>")]
+    [InlineData(
+        "the server exited during startup: ",
+        $"hunter2'\n{Prefix}hunter2 LOG:  hunter2",
+        $"{Prefix}LOG:  <masked>"
+    )]
     [InlineData("it was stopped. From /a b.log:\n", $"{Prefix}hunter2 LOG:  PANIC: hunter2", $"{Prefix}LOG:  <masked>")]
     [InlineData("psql: ", "ERROR:  hunter2\nDETAIL:  hunter2\nhunter2", "ERROR:  <masked>")]
     public void FiltersWhatTheAgentQuotes(string own, string quoted, string expected)

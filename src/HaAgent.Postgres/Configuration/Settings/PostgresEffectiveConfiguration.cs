@@ -152,7 +152,7 @@ public sealed class PostgresEffectiveConfiguration
     /// <summary>The rewind user, with the connection options that apply to all users.</summary>
     internal UserCredentials RewindUser => AddSharedOptions(Local.Rewind);
 
-    /// <summary>Whether the agent connects to its server through the Unix socket. May read <c>pg_hba.conf</c>.</summary>
+    /// <summary>Whether the agent reaches its server through the Unix socket. May read <c>pg_hba.conf</c>.</summary>
     public bool UseUnixSocket => Read(ServerSchema.UseUnixSocket) || NeedsPeerLogin;
 
     /// <summary>Over TCP, the rules of a new cluster ask for a password.</summary>

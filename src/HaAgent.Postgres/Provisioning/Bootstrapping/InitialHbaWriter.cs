@@ -1,6 +1,5 @@
 using HaAgent.Platform.FileSystem;
 using HaAgent.Platform.Text;
-using HaAgent.Postgres.Configuration.Preflight;
 using HaAgent.Postgres.Configuration.Settings;
 
 namespace HaAgent.Postgres.Provisioning.Bootstrapping;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.RegularExpressions;
 
-namespace HaAgent.Postgres.Configuration.Preflight;
+namespace HaAgent.Postgres.Configuration.Settings;
 
 /// <summary>Matches a login against the rules of <c>pg_hba.conf</c>, as far as that works without a server.</summary>
 /// <remarks>A condition is null if it depends on something unknown, such as role membership or encryption.</remarks>
