@@ -86,6 +86,7 @@ public sealed partial class PrintedCommandTests
             TypeCode.String => [name],
             TypeCode.Boolean => [false, true],
             TypeCode.Int32 or TypeCode.Int64 => [4711],
+            TypeCode.Object when parameter.Name == "settings" => [new[] { (name, name), ("ttl", "30") }],
             _ => throw new NotSupportedException($"Add sample values of the type {parameter.ParameterType}."),
         };
 
