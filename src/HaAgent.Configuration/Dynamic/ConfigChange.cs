@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.Configuration.Local;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
 
@@ -14,8 +15,13 @@ namespace HaAgent.Configuration.Dynamic;
 /// </remarks>
 public sealed class ConfigChange(JsonObject before, JsonObject after)
 {
+    private JsonObject Patch => field ??= DynamicDocument.CreatePatch(before, after);
+
     /// <summary>Returns why the change would endanger the data or the HA loop; null if it would not.</summary>
-    public string? FindDanger() => ConfigSize.FindRefusal(before, after) ?? FindStrictModeAlone();
+    public string? FindDanger() =>
+        ConfigSize.FindRefusal(before, after)
+        ?? JoinLines(DataProtectionCheck.FindMistakesInChange(Patch, after))
+        ?? FindStrictModeAlone();
 
     /// <summary>Returns one line for each invalid value that the change sets; null if there is none.</summary>
     /// <param name="dcs">The product name of the DCS.</param>
@@ -27,11 +33,12 @@ public sealed class ConfigChange(JsonObject before, JsonObject after)
             return refusal;
         }
 
-        var patch = DynamicDocument.CreatePatch(before, after);
         var invalid = CheckedConfig.Validate(after, catalog: catalog).Invalid;
-        var messages = invalid.Where(setting => setting.IsTouchedBy(patch)).Select(setting => setting.Message).ToList();
-        return messages.Count == 0 ? null : string.Join('\n', messages);
+        return JoinLines(invalid.Where(setting => setting.IsTouchedBy(Patch)).Select(setting => setting.Message));
     }
+
+    private static string? JoinLines(IEnumerable<string> messages) =>
+        string.Join('\n', messages) is { Length: > 0 } text ? text : null;
 
     /// <remarks>Turning only <c>synchronous_mode</c> off is allowed: it unblocks commits in an emergency.</remarks>
     private string? FindStrictModeAlone()

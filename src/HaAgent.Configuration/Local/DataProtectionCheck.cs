@@ -9,10 +9,13 @@ namespace HaAgent.Configuration.Local;
 /// <see cref="UnknownKeyCheck"/> cannot find them, because tags and parameters may have any name. The sections of other
 /// programs and the options of commands are not searched: <c>no-sync</c> is also an option of <c>pg_basebackup</c>.
 /// </remarks>
-internal sealed class DataProtectionCheck(SettingSchema schema, ConfigurationSources sources)
+/// <param name="root">The whole configuration.</param>
+/// <param name="topLevelKeys">The names of sections that are also searched if they are misspelled or misplaced.</param>
+internal sealed class DataProtectionCheck(JsonObject root, IEnumerable<string> topLevelKeys)
 {
     private const string Dcs = "bootstrap.dcs";
     private const string Tags = "tags";
+    private const string NoEffect = "has no effect with this spelling or in this section.";
 
     private static readonly string[] ParameterSections =
     [
@@ -42,11 +45,41 @@ internal sealed class DataProtectionCheck(SettingSchema schema, ConfigurationSou
         new(["synchronous_standby_names"], ParameterSections, Default: null),
     ];
 
-    /// <summary>Returns one message for each ineffective key.</summary>
-    public IEnumerable<string> FindMistakes() => Search(new(sources.Root), schema).Concat(CheckStrictMode());
+    /// <summary>Returns one message for each ineffective key of a local configuration.</summary>
+    public static IEnumerable<string> FindMistakes(SettingSchema schema, ConfigurationSources sources) =>
+        new DataProtectionCheck(sources.Root, schema.Children.Keys)
+            .Search(new(sources.Root), schema)
+            .Select(found => sources.DescribeMistake(found.Path, $"{NoEffect} {GetRemedyInFile(found.Meant)}"))
+            .Concat(CheckStrictMode(sources));
+
+    /// <summary>Returns one message for each ineffective key that a change of the dynamic configuration sets.</summary>
+    /// <param name="patch">The changed keys.</param>
+    /// <param name="document">The dynamic configuration after the change.</param>
+    public static IEnumerable<string> FindMistakesInChange(JsonObject patch, JsonObject document)
+    {
+        // The dynamic configuration has the form of bootstrap.dcs.
+        var root = new JsonObject { ["bootstrap"] = new JsonObject { ["dcs"] = document.DeepClone() } };
+        var check = new DataProtectionCheck(root, ["bootstrap", "postgresql", "haagent", Tags]);
+        return from found in check.Search(new(patch, Dcs), ClusterSchema.Dynamic)
+            let path = ConfigurationException.ToPrintable(KeySpelling.StripValue(found.Path[(Dcs.Length + 1)..]))
+            select $"{path}: {NoEffect} {GetRemedyInDcs(found.Meant)}";
+    }
+
+    private static string GetRemedyInFile(Protection meant) =>
+        meant.Sections is [Dcs]
+            ? $"For a new cluster, write it as {Dcs}.{meant.Key}. For an existing one, remove it and use haagentctl edit-config."
+            : $"Write it as {meant.Sections[0]}.{meant.Key}, or remove it.";
+
+    private static string GetRemedyInDcs(Protection meant) =>
+        meant.Sections switch
+        {
+            [Dcs] => $"Write it as {meant.Key} at the top level.",
+            [Tags] => $"Write it as {Tags}.{meant.Key} in the member's configuration file.",
+            _ => $"Write it as {meant.Sections[0]}.{meant.Key}.",
+        };
 
     /// <summary>Without any mode, a new cluster gets <c>synchronous_mode: true</c>.</summary>
-    private IEnumerable<string> CheckStrictMode()
+    private static IEnumerable<string> CheckStrictMode(ConfigurationSources sources)
     {
         var dcs = SettingValues.At(sources.Root, Dcs);
         if (SyncSchema.Strict.ReadOrDefault(dcs) && SyncSettings.ReadMode(dcs[SyncSchema.Mode.Key]) == SyncMode.Off)
@@ -59,7 +92,7 @@ internal sealed class DataProtectionCheck(SettingSchema schema, ConfigurationSou
     }
 
     /// <param name="node">The schema of the section; null if the section is not declared at this place.</param>
-    private IEnumerable<string> Search(SettingValues section, SettingSchema? node)
+    private IEnumerable<(string Path, Protection Meant)> Search(SettingValues section, SettingSchema? node)
     {
         foreach (var (text, value) in section.Content as JsonObject ?? [])
         {
@@ -69,13 +102,7 @@ internal sealed class DataProtectionCheck(SettingSchema schema, ConfigurationSou
                 Array.Find(Protections, protection => IsAskedInVain(protection, section.Path, text, value)) is { } meant
             )
             {
-                var remedy = meant.Sections is [Dcs]
-                    ? $"For a new cluster, write it as {Dcs}.{meant.Key}. For an existing one, remove it and use haagentctl edit-config."
-                    : $"Write it as {meant.Sections[0]}.{meant.Key}, or remove it.";
-                yield return sources.DescribeMistake(
-                    section.GetChild(text).Path,
-                    $"has no effect with this spelling or in this section. {remedy}"
-                );
+                yield return (section.GetChild(text).Path, meant);
             }
             else if (value is JsonObject && (child is { Children.Count: > 0 } || ResemblesSection(key)))
             {
@@ -88,7 +115,7 @@ internal sealed class DataProtectionCheck(SettingSchema schema, ConfigurationSou
     }
 
     private bool ResemblesSection(string key) =>
-        KeySpelling.FindIntendedKey(key.Split('.')[^1], [.. schema.Children.Keys, "dcs", "parameters"]) is not null;
+        KeySpelling.FindIntendedKey(key.Split('.')[^1], [.. topLevelKeys, "dcs", "parameters"]) is not null;
 
     private bool IsAskedInVain(Protection protection, string section, string text, JsonNode? content)
     {
@@ -105,13 +132,17 @@ internal sealed class DataProtectionCheck(SettingSchema schema, ConfigurationSou
             return false;
         }
 
+        if (!Resembles(protection, name, value, isTag: section == Tags))
+        {
+            return false;
+        }
+
         // Templates often repeat a setting in several places, or state its default.
         var harmless = protection
-            .Sections.Select(home => SettingValues.At(sources.Root, home)[protection.Key])
+            .Sections.Select(home => SettingValues.At(root, home)[protection.Key])
             .OfType<JsonNode>()
             .Append(protection.Default ?? false);
-        return Resembles(protection, name, value, isTag: section == Tags)
-            && !harmless.Select(Canonicalize).Contains(Canonicalize(value));
+        return !harmless.Select(Canonicalize).Contains(Canonicalize(value));
     }
 
     private static bool Resembles(Protection protection, string key, JsonNode value, bool isTag)

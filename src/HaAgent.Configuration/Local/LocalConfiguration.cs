@@ -159,7 +159,7 @@ public sealed record LocalConfiguration
             Mistakes =
             [
                 .. sources.YamlMistakes,
-                .. new DataProtectionCheck(schema, sources).FindMistakes(),
+                .. DataProtectionCheck.FindMistakes(schema, sources),
                 .. UnquotedSecretCheck.FindMistakes(schema, sources),
             ],
         };

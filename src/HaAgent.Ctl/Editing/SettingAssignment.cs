@@ -43,11 +43,10 @@ internal static partial class SettingAssignment
         var setting = ClusterSchema.Dynamic.Find(path)?.Setting;
         var takesText = setting?.Type.Kind == SettingKind.Text || setting?.Has(SettingTraits.ServerParameter) == true;
         var isYaml = setting?.Type.Kind == SettingKind.Mapping || YamlSyntax().IsMatch(text);
+        YamlDocument document;
         try
         {
-            var value = Yaml11.Parse(text, name);
-            var isMisread = value is JsonObject or JsonArray ? takesText : DroppedText().IsMatch(text);
-            return isMisread && !isYaml ? text : value;
+            document = Yaml11.Read(text, name);
         }
         catch (ConfigurationException) when (!isYaml || (takesText && LeadingGroup().IsMatch(text)))
         {
@@ -59,6 +58,10 @@ internal static partial class SettingAssignment
                 $"Invalid parameter setting {malformed.Message} If the value is text, put it in single quotes that the shell keeps: \"{name}='text'\""
             );
         }
+
+        ConfigurationException.ThrowIfAny(document.Mistakes);
+        var isMisread = document.Root is JsonObject or JsonArray ? takesText : DroppedText().IsMatch(text);
+        return isMisread && !isYaml ? text : document.Root;
     }
 
     /// <summary>

@@ -28,6 +28,13 @@ public class ChangeValidatorTests
         (string Yaml, string Message)[] changes =
         [
             ("synchronous_mode_strict: true", "Set synchronous_mode to on or quorum"),
+            ("Synchronous_mode: true", "Synchronous_mode: has no effect"),
+            ("synchronous_mod: true", "Write it as synchronous_mode at the top level"),
+            ("postgresql: {synchronous_mode: true}", "postgresql.synchronous_mode: has no effect"),
+            ("postgresql: {parameters: {synchronous_mode: on}}", "parameters.synchronous_mode: has no effect"),
+            ("bootstrap: {dcs: {failsafe_mode: true}}", "Write it as failsafe_mode at the top level"),
+            ("tags: {nofailover: true}", "Write it as tags.nofailover in the member's configuration file"),
+            ("postgresql: {archive_mode: on}", "Write it as postgresql.parameters.archive_mode"),
             ($"x: {new string('y', 1_000_000)}", "bytes, and the limit is 786,432"),
             ($"x: [{string.Join(',', Enumerable.Range(0, 20_000))}]", "values, and the limit is 20,000"),
         ];

@@ -49,6 +49,23 @@ public class SettingAssignmentTests
         Assert.Equal(stored, cluster["config"]);
     }
 
+    [Fact]
+    public async Task RefusesTypographicQuotes()
+    {
+        var cluster = SampleClusters.ThreeMembers();
+
+        var result = await new InProcessCtl(cluster).RunAsync(
+            "edit-config",
+            "batman",
+            "--force",
+            "-p",
+            "a.b=\u2018c\u2019"
+        );
+
+        Assert.Equal((1, 0), (result.ExitCode, cluster.Writes));
+        Assert.Contains("typographic quote", result.Error, Ordinal);
+    }
+
     [Theory]
     [InlineData("postgresql.parameters.archive_command='upload hunter2")]
     [InlineData("postgresql.pg_hba=[local all all peer, hunter2")]

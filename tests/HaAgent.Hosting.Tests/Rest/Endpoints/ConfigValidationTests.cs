@@ -52,6 +52,12 @@ public class ConfigValidationTests
     )]
     [InlineData("PATCH", """{"synchronous_mode_strict":true}""", """{"pause":true}""", 200)]
     [InlineData("PUT", """{"synchronous_mode_strict":true}""", """{"synchronous_mode_strict":true,"ttl":40}""", 200)]
+    [InlineData("PATCH", """{"ttl":30}""", """{"synchronous_mod":true}""", 400)]
+    [InlineData("PUT", """{"ttl":30}""", """{"postgresql":{"parameters":{"synchronous_mode":"on"}}}""", 400)]
+    [InlineData("PATCH", """{"synchronous_mod":true}""", """{"pause":true}""", 200)]
+    [InlineData("PATCH", """{"synchronous_mod":true,"ttl":30}""", """{"synchronous_mod":null}""", 200)]
+    [InlineData("PATCH", """{"synchronous_mod":true,"synchronous_mode":true}""", """{"synchronous_mode":false}""", 200)]
+    [InlineData("PATCH", """{"ttl":30}""", """{"slots":{"failsafe":{"type":"physical"}}}""", 200)]
     public async Task RefusesOnlyAChangeThatIntroducesAFault(string method, string stored, string body, int code)
     {
         await using var api = await StartAsync(catalog: null);
