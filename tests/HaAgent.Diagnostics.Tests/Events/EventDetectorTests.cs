@@ -371,6 +371,15 @@ public sealed class EventDetectorTests : IEventSink, IDisposable
 
     public void Dispose() => _log.Dispose();
 
+    [Fact]
+    public void DoesNotRepeatALongKey_ForEachValueBelowIt()
+    {
+        var key = new string('y', 1000);
+        Step(WithConfig("""{"ttl":30}""", 1));
+        Step(WithConfig($$"""{"{{key}}":{"a":1,"b":2,"c":3},"ttl":30}""", 2));
+        Assert.InRange(Assert.Single(_shared).Draft.Message.Length, key.Length, 2 * key.Length);
+    }
+
     ImmutableArray<EventPhase> IEventSink.LastPromotion => [];
 
     void IEventSink.Record(ClusterEvent entry) => _events.Add(entry);

@@ -26,7 +26,7 @@ public static partial class DynamicDocument
     }
 
     /// <summary>Returns whether <see cref="Parse(string)"/> would succeed, without building the nodes.</summary>
-    public static bool IsObject(string json)
+    internal static bool IsObject(string json)
     {
         using var document = Open(json);
         return document?.RootElement.ValueKind == JsonValueKind.Object;
