@@ -136,7 +136,7 @@ public class RestLoadTests
     public async Task RefusesABody_WhenItHasTooManyValues()
     {
         await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock));
-        var body = $"{{\"x\":[{string.Join(',', Enumerable.Repeat(0, 10_001))}]}}";
+        var body = $"{{\"x\":[{string.Join(',', Enumerable.Repeat(0, 25_001))}]}}";
         Assert.Equal(413, (await api.SendBodyAsync("PUT", "/config", body)).Code);
         Assert.Empty(api.Dcs.Writes);
     }
