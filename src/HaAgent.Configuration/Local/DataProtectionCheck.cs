@@ -11,7 +11,7 @@ namespace HaAgent.Configuration.Local;
 /// </remarks>
 /// <param name="root">The whole configuration.</param>
 /// <param name="topLevelKeys">The names of sections that are also searched if they are misspelled or misplaced.</param>
-internal sealed class DataProtectionCheck(JsonObject root, IEnumerable<string> topLevelKeys)
+public sealed class DataProtectionCheck(JsonObject root, IEnumerable<string> topLevelKeys)
 {
     private const string Dcs = "bootstrap.dcs";
     private const string Tags = "tags";
@@ -45,8 +45,17 @@ internal sealed class DataProtectionCheck(JsonObject root, IEnumerable<string> t
         new(["synchronous_standby_names"], ParameterSections, Default: null),
     ];
 
+    /// <summary>Returns whether a path in the dynamic configuration is that of a setting that protects data.</summary>
+    public static bool ProtectsData(string[] path)
+    {
+        var text = $"{Dcs}.{string.Join('.', path)}.";
+        return Protections
+            .SelectMany(protection => protection.Sections, (protection, section) => $"{section}.{protection.Key}.")
+            .Any(prefix => text.StartsWith(prefix, StringComparison.Ordinal));
+    }
+
     /// <summary>Returns one message for each ineffective key of a local configuration.</summary>
-    public static IEnumerable<string> FindMistakes(SettingSchema schema, ConfigurationSources sources) =>
+    internal static IEnumerable<string> FindMistakes(SettingSchema schema, ConfigurationSources sources) =>
         new DataProtectionCheck(sources.Root, schema.Children.Keys)
             .Search(new(sources.Root), schema)
             .Select(found => sources.DescribeMistake(found.Path, $"{NoEffect} {GetRemedyInFile(found.Meant)}"))

@@ -23,6 +23,8 @@ internal sealed class ReloadCommand : CtlCommand
             [
                 "Each member rereads its configuration file within loop_wait seconds. The list command then shows "
                     + "any changes that require a restart of PostgreSQL.",
+                "The command fails if a member rejects its file, or if the file changes a setting in bootstrap.dcs "
+                    + "that protects data, because only edit-config can apply that.",
             ],
             Examples = [new CommandExample("reload batman n1", "Reload only n1.")],
         };
@@ -36,8 +38,15 @@ internal sealed class ReloadCommand : CtlCommand
         var report = new ActionReport(context);
         foreach (var member in members)
         {
-            var response = await context.Api.SendAsync(HttpMethod.Post, member, "reload");
+            var path = member.RunsHaAgent && !context.IsPatronictl ? "reload?wait" : "reload";
+            var response = await context.Api.SendAsync(HttpMethod.Post, member, path);
             report.Print(member, "reload", response, DescribeResponse(member, response, loopWait));
+
+            // The lines after Patroni's text name the changes that have no effect.
+            if (response.Status == 202 && response.Text.Split('\n', 2) is [_, var notice])
+            {
+                context.Log.Warning($"{member.Name}: {notice}");
+            }
         }
 
         report.Finish();

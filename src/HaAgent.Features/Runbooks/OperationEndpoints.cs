@@ -58,7 +58,7 @@ internal sealed class OperationEndpoints(
 
     private async Task<HttpReply> ApproveAsync(HttpRequest request)
     {
-        // If the DCS is trusted, another agent sends the approval, which has no effect unless the DCS has the operation.
+        // If the DCS is trusted, another agent sends the approval. It has no effect unless the DCS has the operation.
         if (!service.TrustsDcs)
         {
             await AuthorizeAsync(request);

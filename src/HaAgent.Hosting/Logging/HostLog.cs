@@ -41,12 +41,8 @@ internal static partial class HostLog
     [LoggerMessage(EventId = 6016, Level = LogLevel.Error, Message = "{Mistake}")]
     public static partial void FileMistake(ILogger logger, string mistake);
 
-    [LoggerMessage(
-        EventId = 6017,
-        Level = LogLevel.Warning,
-        Message = "bootstrap.dcs has changed ({Settings}), but that has no effect on an existing cluster. To apply the change, run: {Command}"
-    )]
-    public static partial void BootstrapChangeIgnored(ILogger logger, string settings, string command);
+    [LoggerMessage(EventId = 6017, Level = LogLevel.Warning, Message = "{Change}")]
+    public static partial void BootstrapChangeIgnored(ILogger logger, string change);
 
     [LoggerMessage(
         EventId = 6005,

@@ -54,6 +54,7 @@ internal sealed class RestApi : IAsyncDisposable
             failsafe,
             ActivatorUtilities.CreateInstance<ConfigEndpoints>(services, Clusters, _logger),
             ActivatorUtilities.CreateInstance<OperatorEndpoints>(services, loop, Clusters, _logger),
+            ActivatorUtilities.CreateInstance<ReloadEndpoint>(services, loop, clock),
             ActivatorUtilities.CreateInstance<WalEndpoint>(services),
             .. services.GetServices<IRestEndpoints>(),
         ];

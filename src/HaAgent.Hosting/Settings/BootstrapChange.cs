@@ -10,8 +10,12 @@ namespace HaAgent.Hosting.Settings;
 /// <summary>A change of <c>bootstrap.dcs</c>, which has no effect on an existing cluster.</summary>
 /// <param name="Settings">The paths of the changed settings, separated by commas.</param>
 /// <param name="Command">The command that applies the change. It opens the editor if a value may be secret.</param>
-internal sealed record BootstrapChange(string Settings, string Command)
+/// <param name="ProtectsData">Whether one of the settings protects data.</param>
+internal sealed record BootstrapChange(string Settings, string Command, bool ProtectsData)
 {
+    public string Message =>
+        $"bootstrap.dcs has changed ({Settings}), but that has no effect on an existing cluster. To apply the change, run: {Command}";
+
     /// <summary>Returns the changes since an earlier <c>bootstrap.dcs</c>; null if the cluster has them all.</summary>
     /// <param name="inEffect">The dynamic configuration of the cluster.</param>
     public static BootstrapChange? Find(JsonObject? earlier, LocalConfiguration local, JsonObject inEffect)
@@ -34,7 +38,11 @@ internal sealed record BootstrapChange(string Settings, string Command)
         var command = values.Exists(pair => SecretMask.ContainsMask(pair.Value))
             ? commands.EditConfig()
             : commands.SetSettings(values.Select(pair => (pair.Name, Format(pair.Value))));
-        return new(string.Join(", ", values.Select(pair => ConfigurationException.ToPrintable(pair.Name))), command);
+        return new(
+            string.Join(", ", values.Select(pair => ConfigurationException.ToPrintable(pair.Name))),
+            command,
+            changes.Exists(DataProtectionCheck.ProtectsData)
+        );
     }
 
     private static IEnumerable<string[]> Compare(JsonNode? earlier, JsonNode? later, JsonNode? inEffect, string[] path)

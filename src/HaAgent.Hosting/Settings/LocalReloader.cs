@@ -2,6 +2,7 @@ using HaAgent.Configuration.Local;
 using HaAgent.Hosting.Logging;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
+using HaAgent.Runtime.Requests;
 
 namespace HaAgent.Hosting.Settings;
 
@@ -13,11 +14,14 @@ internal sealed class LocalReloader(SettingsSource settings, LocalConfiguration 
     /// <summary>Why the last reload of the local configuration was rejected; null if it was not.</summary>
     public string? LastError { get; private set; }
 
+    public ReloadResults Results { get; } = new();
+
     /// <summary>Reads and applies the local configuration. An invalid one is logged, and changes nothing.</summary>
     public async Task ReloadAsync()
     {
         settings.Listener?.OnReloadStarted();
         LastError = null;
+        var result = Results.Begin();
         try
         {
             var previous = settings.Options.Local;
@@ -35,9 +39,12 @@ internal sealed class LocalReloader(SettingsSource settings, LocalConfiguration 
                 : settings.Options.WithReloadedSections(reloaded);
             if (!settings.TryApplyReloaded(options))
             {
+                result.SetResult(new(HasFailed: true, "The reload was rejected. The member's log has the cause"));
                 return;
             }
 
+            // Report before the listener can move, which closes the operator's connection.
+            result.SetResult(CheckBootstrap(previous, options.Local));
             await (settings.Listener?.ApplyReloadedOptionsAsync(options) ?? Task.CompletedTask);
             var ignored = options.Local.Schema.FindStartupOnlyChanges(startupConfiguration.Root, options.Local.Root);
             foreach (var setting in ignored)
@@ -47,13 +54,14 @@ internal sealed class LocalReloader(SettingsSource settings, LocalConfiguration 
 
             if (reloaded is not null)
             {
-                LogReloaded(previous, reloaded);
+                LogReloaded(reloaded);
             }
         }
         catch (ConfigurationException e)
         {
             LastError = e.Message;
             HostLog.ReloadRejected(logger, e.Message);
+            result.TrySetResult(new(HasFailed: true, $"The previous configuration stays in force: {e.Message}"));
         }
         finally
         {
@@ -70,17 +78,25 @@ internal sealed class LocalReloader(SettingsSource settings, LocalConfiguration 
         await (settings.Listener?.ApplyCredentialsAsync(options) ?? Task.CompletedTask);
     }
 
-    private void LogReloaded(LocalConfiguration previous, LocalConfiguration reloaded)
+    private ReloadResult CheckBootstrap(LocalConfiguration previous, LocalConfiguration reloaded)
+    {
+        var inEffect = DynamicDocument.Parse(settings.DynamicJson) ?? [];
+        if (
+            BootstrapChange.Find(BootstrapSchema.Dcs.ReadOrDefault(previous.Root), reloaded, inEffect) is not { } change
+        )
+        {
+            return new(HasFailed: false);
+        }
+
+        HostLog.BootstrapChangeIgnored(logger, change.Message);
+        return new(HasFailed: change.ProtectsData, change.Message);
+    }
+
+    private void LogReloaded(LocalConfiguration reloaded)
     {
         foreach (var warning in reloaded.Warnings)
         {
             HostLog.Notice(logger, warning);
-        }
-
-        var inEffect = DynamicDocument.Parse(settings.DynamicJson) ?? [];
-        if (BootstrapChange.Find(BootstrapSchema.Dcs.ReadOrDefault(previous.Root), reloaded, inEffect) is { } change)
-        {
-            HostLog.BootstrapChangeIgnored(logger, change.Settings, change.Command);
         }
 
         HostLog.Reloaded(logger);

@@ -10,6 +10,7 @@ using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Runtime.Ports;
+using HaAgent.Runtime.Requests;
 
 namespace HaAgent.Hosting.Settings;
 
@@ -127,6 +128,8 @@ internal sealed class SettingsSource : ISettingsSource
 
     /// <inheritdoc cref="LocalReloader.LastError"/>
     public string? ReloadError => _reloader.LastError;
+
+    public ReloadResults ReloadResults => _reloader.Results;
 
     /// <summary>The local options in force. Only a reload replaces them.</summary>
     public AgentOptions Options => _options;

@@ -25,7 +25,7 @@ public sealed record TcpSocket(
 
     private static readonly string[] Tables = ["/proc/self/net/tcp", "/proc/self/net/tcp6"];
 
-    /// <summary>Lists the sockets that are connected to a port. Each of the kernel's tables takes milliseconds.</summary>
+    /// <summary>Lists the sockets that are connected to a port. That takes milliseconds.</summary>
     /// <returns>A lazy sequence, in which IPv4-mapped addresses are converted to IPv4.</returns>
     /// <exception cref="IOException">A table cannot be read.</exception>
     /// <exception cref="UnauthorizedAccessException">A table may not be read.</exception>

@@ -67,6 +67,28 @@ public class FileMistakeTests : DoctorTestBase
         );
     }
 
+    [Fact]
+    public async Task ReloadCommandReportsWhatHasNoEffect()
+    {
+        var leader = await StartAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
+
+        leader.WriteConfiguration(
+            leader.Configuration.WithSetting("bootstrap.dcs.postgresql.parameters.work_mem", "9MB")
+        );
+        var harmless = await Cluster.Ctl.RunAsync(["reload", "--force"]);
+        Assert.Contains("To apply the change, run: haagentctl", harmless.EnsureSuccess().Err, StringComparison.Ordinal);
+
+        leader.WriteConfiguration(leader.Configuration.WithSetting("bootstrap.dcs.synchronous_mode", "quorum"));
+        var protective = await Cluster.Ctl.RunAsync(["reload", "--force"]);
+        Assert.Equal(1, protective.ExitCode);
+        Assert.Contains("bootstrap.dcs has changed (synchronous_mode)", protective.Out, StringComparison.Ordinal);
+
+        AddMistake(leader);
+        var rejected = await Cluster.Ctl.RunAsync(["reload", "--force"]);
+        Assert.Equal(1, rejected.ExitCode);
+        Assert.Contains(Message, rejected.Out, StringComparison.Ordinal);
+    }
+
     private static void AddMistake(TestNode node) =>
         File.AppendAllText(node.ConfigurationFile, "tags:\n  nofailover: true\ntags:\n  clonefrom: true\n");
 

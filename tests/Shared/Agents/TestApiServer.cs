@@ -127,6 +127,7 @@ internal sealed class TestApiServer : IAsyncDisposable
             .AddSingleton(new RestHostOptions(Clock))
             .AddSingleton(new StatusCache())
             .AddSingleton(new RequestQueue(Clock))
+            .AddSingleton(new ReloadResults())
             .AddSingleton<IDcs>(new RestFakeDcs())
             .AddSingleton(postgres)
             .AddSingleton<IServerProbe>(postgres)

@@ -205,8 +205,8 @@ internal sealed class AccessRules
             return holdsLock ? null : HttpReply.Text(403, "Access is denied: no member has this name");
         }
 
-        // Credentials or an allowlist already identify the leader, even behind NAT. An unprotected API must not demote a
-        // leader behind NAT either. The address is therefore checked only if allowlist_include_members is the sole
+        // Credentials or an allowlist already identify the leader, even behind NAT. An unprotected API must not demote
+        // a leader behind NAT either. The address is therefore checked only if allowlist_include_members is the sole
         // protection.
         var skipsAddressCheck = !IsProtected || RequiresCredentials || _allowlist.IsConfigured;
         var isAdmitted =

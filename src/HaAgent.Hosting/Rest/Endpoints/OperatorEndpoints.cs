@@ -51,7 +51,6 @@ internal sealed class OperatorEndpoints(
             .Describe("Start to replace the data directory of this replica", 200)
             .WithMetadata(new EndpointInput("""{"force":false,"from_leader":false}"""));
         routes.MapPost("/allow-wal-loss", AllowWalLoss).Describe("Let a repair discard WAL that cannot be saved", 200);
-        routes.MapPost("/reload", loop.Reload).Describe("Read the local configuration again", 202);
         routes
             .MapPost("/check-promotion", CheckPromotionAsync)
             .WithMetadata(AccessLevel.AnyHost)

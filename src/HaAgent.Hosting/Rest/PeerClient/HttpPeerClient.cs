@@ -44,7 +44,7 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
         _client = new AgentMemberClient(settings, clock, _logger, connectTimeout);
     }
 
-    /// <summary>Returns the last known <see cref="Member.TlsKey"/> of a member, even after its key has expired.</summary>
+    /// <summary>Returns the last known <see cref="Member.TlsKey"/> of a member, even of an absent one.</summary>
     public Func<NodeName, string?> FindTlsKey { get; init; } = _ => null;
 
     /// <summary>Sets the credentials and certificates for later requests.</summary>

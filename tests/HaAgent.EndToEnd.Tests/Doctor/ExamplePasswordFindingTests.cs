@@ -3,7 +3,7 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Doctor;
 
-public class ExamplePasswordTests : DoctorTestBase
+public class ExamplePasswordFindingTests : DoctorTestBase
 {
     private const string Refusal = "restapi.authentication.password: a new cluster cannot use a password";
 
