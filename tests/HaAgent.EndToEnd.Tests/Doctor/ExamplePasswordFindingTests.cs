@@ -1,3 +1,4 @@
+using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
 
@@ -21,12 +22,13 @@ public class ExamplePasswordFindingTests : DoctorTestBase
         b.Start();
         await TestCluster.WaitUntilCaughtUpAsync(a, [b], LongTimeout);
 
-        var report = await CommandRunner.RunAsync(
-            AgentBinaries.Ctl,
-            ["-c", b.ConfigurationFile, "doctor"],
-            LongTimeout
-        );
-        Assert.Contains("example_password", report.Out, StringComparison.Ordinal);
+        string[] doctor = ["-c", b.ConfigurationFile, "doctor"];
+        await Eventually.HoldsAsync("doctor reports the password", LongTimeout, async () =>
+        {
+            var report = await CommandRunner.RunAsync(AgentBinaries.Ctl, doctor, LongTimeout);
+            TestContext.Current.TestOutputHelper?.WriteLine(report.Out);
+            return report.Out.Contains("example_password", StringComparison.Ordinal);
+        });
         Assert.DoesNotContain("example_password", (await b.Rest.GetAsync("/why")).Body, StringComparison.Ordinal);
     }
 
