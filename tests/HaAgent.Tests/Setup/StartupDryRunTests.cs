@@ -243,7 +243,7 @@ public sealed class StartupDryRunTests : IDisposable
                     "bin_dir": "{{PostgresInstallation.BinDirectory}}",
                     "authentication": {
                       "superuser": { "username": "postgres" },
-                      "replication": { "username": "replicator" }
+                      "replication": { "username": "replicator", "password": "secret" }
                     }
                   }
                 }
