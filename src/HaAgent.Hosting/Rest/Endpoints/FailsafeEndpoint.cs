@@ -5,7 +5,6 @@ using HaAgent.Hosting.Rest.AccessControl;
 using HaAgent.Hosting.Rest.Http;
 using HaAgent.Hosting.Rest.Parsing;
 using HaAgent.Hosting.Rest.Status;
-using HaAgent.Model.Cluster;
 using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
