@@ -1,6 +1,5 @@
 using HaAgent.EndToEnd.Tests.Doctor;
 using HaAgent.EndToEnd.Tests.Support;
-using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
 
