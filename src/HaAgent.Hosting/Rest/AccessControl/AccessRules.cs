@@ -155,9 +155,13 @@ internal sealed class AccessRules
 
         // A reverse proxy connects from this host on behalf of other hosts.
         var isAdministrator = caller == Caller.Administrator && !IsForwarded(request);
-        return isAdministrator || IsProtected || _options.Commands.AllowsUnauthenticated
-            ? null
-            : $"An unprotected API accepts that only from its own host. Set restapi.authentication, restapi.allowlist or haagent.{CommandPolicy.AllowUnauthenticatedKey}";
+        if (isAdministrator || IsProtected || _options.Commands.AllowsUnauthenticated)
+        {
+            return null;
+        }
+
+        return "An unprotected API accepts that only from its own host. Set restapi.authentication, "
+            + $"restapi.allowlist or haagent.{CommandPolicy.AllowUnauthenticatedKey}";
     }
 
     /// <summary>Returns the permissions of a client that only reads or checks the dynamic configuration.</summary>

@@ -3,7 +3,7 @@ using HaAgent.Runtime.Requests;
 
 namespace HaAgent.Hosting.Rest.Endpoints;
 
-/// <summary>Handles <c>POST /reload</c>. As in Patroni, it responds at once, unless the query has <c>wait</c>.</summary>
+/// <summary>Handles <c>POST /reload</c>, which responds at once unless the query has <c>wait</c>.</summary>
 internal sealed class ReloadEndpoint(OperatorRequestDispatcher loop, ReloadResults results, TimeProvider clock)
     : IRestEndpoints
 {
