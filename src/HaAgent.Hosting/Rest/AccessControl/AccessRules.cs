@@ -150,7 +150,8 @@ internal sealed class AccessRules
         var caller = await BlockingWork.RunAsync(() => _findCaller(client, server));
         if (caller == Caller.OtherLocalUser)
         {
-            return "On the agent's host, only root and the agent's user may do that without a password. Use sudo, or set restapi.authentication";
+            return "On the agent's host, only root and the agent's user may do that without a password. "
+                + "Use sudo, or set restapi.authentication";
         }
 
         // A reverse proxy connects from this host on behalf of other hosts.
