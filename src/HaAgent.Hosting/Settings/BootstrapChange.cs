@@ -47,15 +47,16 @@ internal sealed record BootstrapChange(string Settings, string Command, bool Pro
 
     private static IEnumerable<string[]> Compare(JsonNode? earlier, JsonNode? later, JsonNode? inEffect, string[] path)
     {
+        // A removed key asks for nothing: in the DCS, a missing synchronous_mode would turn that mode off.
         if (later is not JsonObject map)
         {
-            return TextualForm.AreEqual(earlier, later) || TextualForm.AreEqual(inEffect, later) ? [] : [path];
+            var isRequested = later is not null && !TextualForm.AreEqual(earlier, later);
+            return isRequested && !TextualForm.AreEqual(inEffect, later) ? [path] : [];
         }
 
-        return map.Concat(earlier as JsonObject ?? [])
-            .Select(pair => pair.Key)
-            .Distinct()
-            .SelectMany(key => Compare(GetValue(earlier, [key]), map[key], GetValue(inEffect, [key]), [.. path, key]));
+        return map.SelectMany(pair =>
+            Compare(GetValue(earlier, [pair.Key]), pair.Value, GetValue(inEffect, [pair.Key]), [.. path, pair.Key])
+        );
     }
 
     private static JsonNode? GetValue(JsonNode? root, string[] path) =>

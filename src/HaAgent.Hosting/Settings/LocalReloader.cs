@@ -89,7 +89,7 @@ internal sealed class LocalReloader(SettingsSource settings, LocalConfiguration 
         }
 
         HostLog.BootstrapChangeIgnored(logger, change.Message);
-        return new(HasFailed: change.ProtectsData, change.Message);
+        return new(HasFailed: change.ProtectsData, $"The rest of the file is applied. {change.Message}");
     }
 
     private void LogReloaded(LocalConfiguration reloaded)

@@ -169,7 +169,7 @@ public sealed class ConfigurationMistakeTests : IDisposable
     [InlineData("{ttl: 30}", "{ttl: 40}", null)]
     [InlineData("{ttl: 40}", "{ttl: 40}", null)]
     [InlineData("{synchronous_mode: true}", "{}", " -s synchronous_mode=true")]
-    [InlineData("{ttl: null, loop_wait: 5}", "{ttl: 30}", " -s loop_wait=5 -s ttl=null")]
+    [InlineData("{ttl: null, loop_wait: 5}", "{ttl: 30}", " -s loop_wait=5")]
     [InlineData("{postgresql: {parameters: {jit: 'on'}}}", "{}", """ -s 'postgresql.parameters.jit="on"'""")]
     [InlineData("{postgresql: {parameters: {archive_command: 'push hunter2'}}}", "{}", "")]
     public void PrintsTheCommand_ForAChangeOfBootstrapDcs(string change, string inEffect, string? options)
