@@ -42,6 +42,7 @@ public sealed class DataProtectionCheck(JsonObject root, IEnumerable<string> top
         new(TagSchema.NoStream, Tags),
         new(["archive_mode"], ParameterSections, Default: null),
         new(["archive_command"], ParameterSections, Default: null),
+        new(["synchronous_commit"], ParameterSections, Default: "on"),
         new(["synchronous_standby_names"], ParameterSections, Default: null),
     ];
 
@@ -135,7 +136,8 @@ public sealed class DataProtectionCheck(JsonObject root, IEnumerable<string> top
         // The name of an extension's parameter contains a dot. Elsewhere, a dot stands for nesting.
         var isParameter = ParameterSections.Contains(section);
         var name = isParameter ? key : key.Split('.')[^1];
-        var isCorrect = protection.Sections.Contains(section) && (isParameter || text == protection.Key);
+        var comparison = isParameter ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
+        var isCorrect = protection.Sections.Contains(section) && text.Equals(protection.Key, comparison);
         if (value is null || isCorrect || (isParameter && key.Contains('.', StringComparison.Ordinal)))
         {
             return false;

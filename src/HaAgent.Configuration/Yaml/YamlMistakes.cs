@@ -47,7 +47,9 @@ internal sealed class YamlMistakes(string text, string source)
     {
         if (earlier is not JsonObject map)
         {
-            var isKept = earlier is null or JsonArray { Count: 0 } || TextualForm.AreEqual(earlier, later);
+            var isSameFlag = ValueParsers.ParseBool(earlier) is { } flag && flag == ValueParsers.ParseBool(later);
+            var isKept =
+                earlier is null or JsonArray { Count: 0 } || isSameFlag || TextualForm.AreEqual(earlier, later);
             return isKept ? null : ("", place.Line);
         }
 
