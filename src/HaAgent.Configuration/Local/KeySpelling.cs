@@ -4,6 +4,7 @@ namespace HaAgent.Configuration.Local;
 internal static class KeySpelling
 {
     private const int MinLengthForTwoTypos = 8;
+    private const int MaxStackLength = 256;
 
     /// <summary>
     /// Returns the known key that the operator probably meant by <paramref name="key"/>; null if no known key is
@@ -12,9 +13,17 @@ internal static class KeySpelling
     public static string? FindIntendedKey(string key, IEnumerable<string> known)
     {
         var given = Normalize(StripValue(key));
-        return known
-            .Where(name => IsNear(given, Normalize(name)))
-            .MinBy(name => GetEditDistance(given, Normalize(name)));
+        string? nearest = null;
+        var shortest = int.MaxValue;
+        foreach (var name in known)
+        {
+            if (CountTypos(given, Normalize(name)) is { } typos && typos < shortest)
+            {
+                (nearest, shortest) = (name, typos);
+            }
+        }
+
+        return nearest;
     }
 
     /// <summary>
@@ -24,20 +33,42 @@ internal static class KeySpelling
     public static string StripValue(string key) => key.Split([':', '='], 2)[0];
 
     /// <summary>Returns the letters and digits of the key, in lower case.</summary>
-    public static string Normalize(string key) => string.Concat(key.Where(char.IsLetterOrDigit)).ToLowerInvariant();
+    /// <remarks>A file can have thousands of keys, each of which is compared with hundreds of names.</remarks>
+    public static string Normalize(string key)
+    {
+        var letters = key.Length <= MaxStackLength ? stackalloc char[key.Length] : new char[key.Length];
+        var count = 0;
+        foreach (var c in key)
+        {
+            if (char.IsLetterOrDigit(c))
+            {
+                letters[count++] = char.ToLowerInvariant(c);
+            }
+        }
 
-    private static bool IsNear(string given, string known)
+        return new(letters[..count]);
+    }
+
+    /// <summary>Returns null if the texts differ in more than a typing mistake or two.</summary>
+    private static int? CountTypos(string given, string known)
     {
         var maxTypos = known.Length < MinLengthForTwoTypos ? 1 : 2;
-        return Math.Abs(given.Length - known.Length) <= maxTypos && GetEditDistance(given, known) <= maxTypos;
+        if (Math.Abs(given.Length - known.Length) > maxTypos)
+        {
+            return null;
+        }
+
+        var typos = GetEditDistance(given, known);
+        return typos <= maxTypos ? typos : null;
     }
 
     /// <summary>Returns the Damerau-Levenshtein distance (optimal string alignment).</summary>
     private static int GetEditDistance(string a, string b)
     {
-        var cost = Enumerable.Range(0, a.Length + 1).Select(_ => new int[b.Length + 1]).ToArray();
+        var cost = new int[a.Length + 1][];
         for (var i = 0; i <= a.Length; i++)
         {
+            cost[i] = new int[b.Length + 1];
             for (var j = 0; j <= b.Length; j++)
             {
                 if (i == 0 || j == 0)

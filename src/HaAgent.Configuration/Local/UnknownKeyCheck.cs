@@ -15,6 +15,8 @@ internal sealed record UnknownKey(string Name, string Section, string Key, JsonN
 /// </summary>
 internal sealed class UnknownKeyCheck(SettingSchema schema, ConfigurationSources sources)
 {
+    private const int MaxWarnings = 100;
+
     private readonly JsonObject _root = sources.Root;
 
     /// <summary>Adds the settings that synonyms stand for to the configuration, and returns warnings.</summary>
@@ -41,7 +43,7 @@ internal sealed class UnknownKeyCheck(SettingSchema schema, ConfigurationSources
                 );
             }
 
-            if (IsChecked(key.Section))
+            if (IsChecked(key.Section) && warnings.Count < MaxWarnings)
             {
                 warnings.Add(
                     synonym is null
@@ -51,7 +53,7 @@ internal sealed class UnknownKeyCheck(SettingSchema schema, ConfigurationSources
             }
         }
 
-        return warnings;
+        return warnings.Count < MaxWarnings ? warnings : [.. warnings, "Any further unknown keys are not listed."];
 
         bool IsChecked(string section) => sections is null || sections.Contains(section.Split('.')[0]);
     }
