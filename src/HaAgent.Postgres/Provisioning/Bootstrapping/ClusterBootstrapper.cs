@@ -30,7 +30,10 @@ internal sealed class ClusterBootstrapper(
 
     public Task<StepResult> InitializeAsync(CancellationToken cancellationToken)
     {
-        if (context.Options.PasswordObstacle is { } obstacle)
+        var lockout = context.Options.BootstrapMethod is null
+            ? InitialHbaWriter.FindLockout(context.Configuration)
+            : null;
+        if ((context.Options.PasswordObstacle ?? lockout) is { } obstacle)
         {
             return StepRunner.RunAsync(context, "bootstrap", () => Task.FromResult<ErrorMessage?>(obstacle));
         }

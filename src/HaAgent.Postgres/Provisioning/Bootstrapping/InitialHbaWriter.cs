@@ -7,6 +7,34 @@ namespace HaAgent.Postgres.Provisioning.Bootstrapping;
 /// <summary>Replaces initdb's <c>pg_hba.conf</c>, so that only the operator's own rules can trust a client.</summary>
 internal static class InitialHbaWriter
 {
+    /// <summary>Returns why the agent could not log in to a server with these rules; null if it could.</summary>
+    public static string? FindLockout(PostgresEffectiveConfiguration configuration)
+    {
+        var options = configuration.Local;
+        var parameters = configuration.GetParameters(isPrimary: true);
+        var hasSocket =
+            !parameters.TryGetValue(SocketDirectories.Parameter, out var directories)
+            || SocketDirectories.Split(directories).Exists(directory => directory.StartsWith('/'));
+        var loopback = new HbaRules.Login(
+            configuration.Database,
+            options.Superuser.Username ?? Environment.UserName,
+            "127.0.0.1",
+            IsRemote: false
+        );
+        var hasOwnRules =
+            configuration.GetHbaLines(isPrimary: true) is not null
+            || parameters.ContainsKey("hba_file")
+            || InitialHba.IsMethodChosen(options, "host")
+            || HbaRules.MayTrust(options.BootstrapHba, loopback);
+        if (options.Superuser.Password is not null || hasSocket || hasOwnRules)
+        {
+            return null;
+        }
+
+        return "without a password, the agent can log in to a new cluster only through a Unix socket. Set "
+            + "postgresql.authentication.superuser.password, or an absolute path in unix_socket_directories";
+    }
+
     /// <summary>Writes the file in the data directory, which initdb has just created.</summary>
     public static void Write(PostgresEffectiveConfiguration configuration)
     {

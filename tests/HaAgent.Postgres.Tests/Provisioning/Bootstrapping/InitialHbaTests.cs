@@ -76,6 +76,20 @@ public class InitialHbaTests
         Assert.Single(lines, "host all all all md5");
     }
 
+    [Theory]
+    [InlineData("..")]
+    [InlineData("")]
+    public async Task CreatesNothing_WhenTheAgentHasNeitherAPasswordNorASocket(string directory)
+    {
+        var patch = $$$"""{"postgresql": {"parameters": {"unix_socket_directories": "{{{directory}}}"} } }""";
+        await using var a = await TestServer.OpenAsync(change: Configure(NoPassword, patch));
+
+        var result = await a.Server.InitializeAsync(TestServer.Cancellation);
+
+        Assert.Contains("an absolute path in unix_socket_directories", result.Detail, StringComparison.Ordinal);
+        Assert.False(File.Exists(Path.Join(a.Options.DataDirectory, "PG_VERSION")));
+    }
+
     /// <summary>Leaves <c>pg_hba.conf</c> to initdb, uses TCP, and runs a <c>post_bootstrap</c> that logs in.</summary>
     private static Action<JsonObject> Configure(params string[] patches) =>
         configuration =>
