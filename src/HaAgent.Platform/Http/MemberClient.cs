@@ -122,7 +122,8 @@ public abstract class MemberClient(TimeProvider clock, TimeSpan connectTimeout, 
         }
 
         // A read needs no pin, so that an outdated one never hides a member from an election.
-        var http = _connections!.GetClient(credential.Value is null ? null : request.PinnedKey); // Set by UseTls.
+        var pinnedKey = credential.Value is not null || request.ChecksKey ? request.PinnedKey : null;
+        var http = _connections!.GetClient(pinnedKey); // Set by UseTls.
         using var response = await http.SendAsync(message, token).ConfigureAwait(false);
 
         // ReadAsStringAsync would throw if the response named an unknown character set.

@@ -91,7 +91,7 @@ internal sealed class MemberConnections(
 
         await stream.DisposeAsync().ConfigureAwait(false);
         throw new PeerTlsException(
-            "the server's key is not the one that the member has published, so it is not sent the password. Check whether a different server listens at the member's address. If that is a proxy, put its CA into ctl.cacert, and remove ctl.insecure",
+            "the server's key is not the one that the member has published, so it is not sent the password. If its certificate has just been renewed, try again. Otherwise check whether a different server listens at the member's address. If that is a proxy, put its CA into ctl.cacert, and remove ctl.insecure",
             inner: null
         )
         {

@@ -18,6 +18,9 @@ public sealed record MemberRequest(HttpMethod Method, string? Path, TimeSpan Tim
     /// <summary>A header that authenticates the request instead of the password.</summary>
     public (string Name, string? Value)? Credential { get; init; }
 
+    /// <summary>Whether the member's key is checked although the request carries no credentials.</summary>
+    public bool ChecksKey { get; init; }
+
     /// <summary>The member's <see cref="Member.TlsKey"/>.</summary>
     internal string? PinnedKey { get; init; }
 

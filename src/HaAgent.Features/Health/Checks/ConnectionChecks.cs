@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using HaAgent.Configuration.Tls;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Features.Health.Scheduling;
 using HaAgent.Features.Health.Server;
@@ -128,6 +129,7 @@ internal sealed class ConnectionChecks(CheckContext context, HttpPeerClient peer
 
         return findings
             .Concat(CheckScheme(member))
+            .Concat(apiFault is null ? await CheckKeyAsync(member) : [])
             .Select(finding => finding with { Peer = member.Name.Value })
             .Concat(await host);
     }
@@ -183,6 +185,28 @@ internal sealed class ConnectionChecks(CheckContext context, HttpPeerClient peer
         var kind = isUpstream ? FindingCatalog.UpstreamUnreachable : FindingCatalog.PeerUnreachable;
         var subject = isUpstream ? $"the upstream server {name}" : $"PostgreSQL on {name}";
         return await ReportUnreachableAsync(kind, subject, server.ConnUrl, error);
+    }
+
+    private async Task<IEnumerable<Finding>> CheckKeyAsync(Member member)
+    {
+        var isPinned =
+            context.Options.Ctl is { Authentication: not null } ctl
+            && !MemberTls.DoesAgentVerify(ctl)
+            && member.TlsKey is { Length: > 0 };
+        if (!isPinned || !await peers.HasUnpinnedKeyAsync(member, Timeout))
+        {
+            return [];
+        }
+
+        return
+        [
+            FindingCatalog.PeerUnreachable.Warning(
+                $"the server at the address of {member.Name} has another TLS key than that member, so failsafe mode and the transfer of WAL cannot reach it",
+                member.ApiUrl,
+                "If that server is your proxy, put its CA into ctl.cacert, remove ctl.insecure, and reload this member.",
+                command: null
+            ),
+        ];
     }
 
     private IEnumerable<Finding> CheckScheme(Member member)

@@ -57,6 +57,14 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     public Task<MemberReply> GetStatusAsync(Member member, TimeSpan timeout) =>
         _client.SendAsync(member, new(HttpMethod.Get, Path: null, timeout), CancellationToken.None);
 
+    /// <summary>Returns whether the server of a member presents another key than the pinned one.</summary>
+    public async Task<bool> HasUnpinnedKeyAsync(Member member, TimeSpan timeout)
+    {
+        var request = new MemberRequest(HttpMethod.Options, "", timeout) { ChecksKey = true };
+        var reply = await _client.SendAsync(member, request, CancellationToken.None).ConfigureAwait(false);
+        return reply.UnpinnedKey is not null;
+    }
+
     /// <summary>Requests a member's report with its last findings. Network errors are not thrown.</summary>
     /// <param name="refreshes">Whether the member first repeats its outdated checks, as it does for a person.</param>
     public async Task<MemberReport> GetReportAsync(Member member, bool refreshes, CancellationToken cancellationToken)

@@ -78,6 +78,24 @@ public sealed class KeyProofTests : IDisposable
         Assert.Contains("not the one that the member has published", reply.Text, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task DetectsAnotherKey_BeforeAnOutage(bool isPublished)
+    {
+        await using var api = await StartAsync(Credentials);
+        using var peers = PeerClientFactory.Create(new() { Authentication = Credentials });
+        var key = isPublished ? api.Api.Tls.Current!.Key : OldKey;
+        var member = new Member
+        {
+            Name = new("n1"),
+            ApiUrl = GetUrl(api),
+            TlsKey = key,
+        };
+
+        Assert.Equal(!isPublished, await peers.HasUnpinnedKeyAsync(member, Timeout));
+    }
+
     private static string GetUrl(TestApiServer api) => $"https://127.0.0.1:{api.Port}/patroni";
 
     private async Task<TestApiServer> StartAsync(BasicCredentials? credentials)
