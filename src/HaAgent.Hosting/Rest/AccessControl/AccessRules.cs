@@ -130,7 +130,7 @@ internal sealed class AccessRules
         var client = isMemberHost ? "a proxy" : $"{address}";
         return HttpReply.Text(
             403,
-            $"Access is denied: an unprotected API accepts changes only from the hosts of the members, not from {client}. Send the request from there, or set restapi.authentication or restapi.allowlist on each member"
+            $"Access is denied: an unprotected API accepts changes only from the hosts of the members, not from {client}. Send the request from this member's host, or set restapi.authentication or restapi.allowlist on each member"
         );
     }
 

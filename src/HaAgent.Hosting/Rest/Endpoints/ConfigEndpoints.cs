@@ -73,7 +73,7 @@ internal sealed class ConfigEndpoints(
     private async Task<HttpReply> PatchAsync(HttpRequest request)
     {
         var (patch, access) = await ParseChangeAsync(request);
-        var (cluster, deadline) = await clusters.ReadForUpdateAsync(request);
+        var (cluster, _) = await clusters.ReadForUpdateAsync(request);
         if (cluster.Config is not { } config || ParseStored(cluster) is not { } merged)
         {
             return HttpReply.Text(503, NoConfig);
@@ -95,7 +95,7 @@ internal sealed class ConfigEndpoints(
             merged["pause"] = false;
         }
 
-        var outcome = isChanged ? await WriteAsync(request, merged, config.Version, deadline) : WriteOutcome.Written;
+        var outcome = isChanged ? await WriteAsync(request, merged, config.Version) : WriteOutcome.Written;
         return outcome switch
         {
             WriteOutcome.Written => access.CreateResponse(merged),
@@ -109,7 +109,7 @@ internal sealed class ConfigEndpoints(
     private async Task<HttpReply> PutAsync(HttpRequest request)
     {
         var (proposed, access) = await ParseChangeAsync(request);
-        var (cluster, deadline) = await clusters.ReadForUpdateAsync(request);
+        var (cluster, _) = await clusters.ReadForUpdateAsync(request);
         var stored = ParseStored(cluster);
         DcsVersion? version = access.DependsOnStored(proposed)
             ? cluster.Config?.Version ?? cluster.ConfigVersion
@@ -121,7 +121,7 @@ internal sealed class ConfigEndpoints(
 
         var outcome = JsonNode.DeepEquals(stored, proposed)
             ? WriteOutcome.Written
-            : await WriteAsync(request, proposed, version, deadline);
+            : await WriteAsync(request, proposed, version);
         return outcome == WriteOutcome.Written
             ? access.CreateResponse(proposed)
             : HttpReply.Text(502, DescribeFailure(outcome, proposed));
@@ -171,11 +171,13 @@ internal sealed class ConfigEndpoints(
             ? ConfigDocument.DescribeDenial(JsonText.Compact(config), (dcs as IAgentDcs)?.LastFailure ?? "")
             : Unconfirmed;
 
-    private Task<WriteOutcome> WriteAsync(HttpRequest request, JsonObject config, DcsVersion? version, Instant deadline)
+    private Task<WriteOutcome> WriteAsync(HttpRequest request, JsonObject config, DcsVersion? version)
     {
         journal.NoteRequest(RequestSubjects.ForConfig(config), request.GetOrigin());
         var json = JsonText.Compact(config);
-        return dcs.WriteAsync(DcsRecord.Config, json, version, deadline, request.GetStoppingToken());
+
+        // The checks of a large document may have used up the time of the read.
+        return dcs.WriteAsync(DcsRecord.Config, json, version, clusters.GetDeadline(), request.GetStoppingToken());
     }
 
     private static (JsonObject Body, ConfigAccess Access) ParseRequest(HttpRequest request)

@@ -69,11 +69,14 @@ internal sealed class RestClusterReader(IDcs dcs, StatusResponseCache statusCach
     /// <exception cref="RequestRefusedException">The DCS is unavailable.</exception>
     public async Task<(ClusterState Cluster, Instant Deadline)> ReadForUpdateAsync(HttpRequest request)
     {
-        var deadline = statusCache.Now + RetryTimeout;
+        var deadline = GetDeadline();
         return await dcs.ReadFreshAsync(deadline, request.GetStoppingToken()) is DcsReading.Available available
             ? (available.Cluster, deadline)
             : throw new RequestRefusedException(503, DcsUnavailableResponse().Message);
     }
+
+    /// <summary>Returns the deadline of a DCS request that begins now.</summary>
+    public Instant GetDeadline() => statusCache.Now + RetryTimeout;
 
     public HttpReply DcsUnavailableResponse() =>
         HttpReply.Text(503, $"The DCS did not respond within {RetryTimeout.TotalSeconds:0.#} seconds");
