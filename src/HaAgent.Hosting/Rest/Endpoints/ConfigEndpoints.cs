@@ -9,7 +9,6 @@ using HaAgent.Hosting.Rest.Parsing;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings.Dynamic;
-using HaAgent.Model.Values;
 using HaAgent.Postgres.Configuration.Preflight;
 
 namespace HaAgent.Hosting.Rest.Endpoints;
