@@ -11,6 +11,9 @@ namespace HaAgent.Configuration.Local;
 /// </summary>
 internal static class ConfigurationFiles
 {
+    /// <summary>The spelling of each unknown key is compared with that of hundreds of settings.</summary>
+    private const int MaxKeys = 20_000;
+
     /// <summary>
     /// The maximum file size. Without a limit, a path that mistakenly names a huge file could exhaust memory.
     /// </summary>
@@ -108,6 +111,13 @@ internal static class ConfigurationFiles
     public static YamlDocument Parse(string text, string source, SettingSchema schema)
     {
         var document = Yaml11.Read(text, source, RequireProtectionsKept);
+        if (CountKeys(document.Root) is > MaxKeys and var count)
+        {
+            throw new ConfigurationException(
+                $"invalid config file {source}: it has {count} keys, and the limit is {MaxKeys}."
+            );
+        }
+
         var problem = document.Root is null ? "it has no settings" : "it must consist of lines of the form key: value";
         return document.Root is JsonObject
             ? document
@@ -149,4 +159,7 @@ internal static class ConfigurationFiles
 
     private static int CompareUtf8(string x, string y) =>
         StrictUtf8.GetBytes(x).AsSpan().SequenceCompareTo(StrictUtf8.GetBytes(y));
+
+    private static int CountKeys(JsonNode? node) =>
+        node is JsonObject map ? map.Count + map.Sum(pair => CountKeys(pair.Value)) : 0;
 }

@@ -54,6 +54,13 @@ public sealed class ConfigurationMistakeTests : IDisposable
     }
 
     [Fact]
+    public async Task Refuses_MoreKeysThanTheLimit()
+    {
+        Write($"tool: {{{string.Join(", ", Enumerable.Range(0, 20_000).Select(number => $"k{number}: 1"))}}}");
+        Assert.Contains("keys, and the limit is 20000", await _harness.ValidateAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public Task Refuses_StrictModeWhileTheModeIsOff()
     {
         Write("bootstrap: {dcs: {synchronous_mode: off, synchronous_mode_strict: true}}");
