@@ -11,7 +11,7 @@ restapi:
     username: operator
     password: '#FIXME'
 
-# Whoever can write to etcd controls the cluster, so etcd must require a certificate. See docs/start/manual-setup.md.
+# Write access to etcd controls the cluster, so etcd must require a certificate. See docs/start/manual-setup.md.
 etcd3:
   hosts: [10.0.0.1:2379, 10.0.0.2:2379, 10.0.0.3:2379]
   protocol: https

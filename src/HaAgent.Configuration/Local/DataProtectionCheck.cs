@@ -109,7 +109,7 @@ public sealed class DataProtectionCheck(JsonObject root, IEnumerable<string> top
             var key = KeySpelling.StripValue(text);
             var child = node?.Children.GetValueOrDefault(key);
             if (
-                Array.Find(Protections, protection => IsAskedInVain(protection, section.Path, text, value)) is { } meant
+                Array.Find(Protections, protection => IsIneffective(protection, section.Path, text, value)) is { } meant
             )
             {
                 yield return (section.GetChild(text).Path, meant);
@@ -127,7 +127,7 @@ public sealed class DataProtectionCheck(JsonObject root, IEnumerable<string> top
     private bool ResemblesSection(string key) =>
         KeySpelling.FindIntendedKey(key.Split('.')[^1], [.. topLevelKeys, "dcs", "parameters"]) is not null;
 
-    private bool IsAskedInVain(Protection protection, string section, string text, JsonNode? content)
+    private bool IsIneffective(Protection protection, string section, string text, JsonNode? content)
     {
         // In a flow mapping, a key that lacks the space after its colon includes the value.
         var key = KeySpelling.StripValue(text);

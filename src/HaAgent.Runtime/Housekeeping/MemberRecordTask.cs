@@ -62,7 +62,7 @@ internal static partial class MemberRecordTask
             ConnUrl = view.Postgres.ConnUrl ?? identity.ConnUrl,
             ApiUrl = apiUrl,
 
-            // Without any value, the other members would send the password to whatever has taken the API's port.
+            // While the API is not listening, publish an empty key. A missing one would turn off key pinning.
             TlsKey = apiUrl.StartsWith("https:", StringComparison.Ordinal) ? view.Settings.ApiTlsKey ?? "" : null,
             ProxyUrl = view.Postgres.ProxyUrl,
             Site = identity.Site,

@@ -1,7 +1,7 @@
 namespace HaAgent.Runtime.Requests;
 
 /// <summary>What a reload has found in the local configuration.</summary>
-/// <param name="HasFailed">Whether the file was rejected, or asks in vain for a protection of the data.</param>
+/// <param name="HasFailed">Whether the file was rejected, or a changed setting that protects data is ignored.</param>
 /// <param name="Message">What the operator must know; null if there is nothing.</param>
 public sealed record ReloadResult(bool HasFailed, string? Message = null);
 
@@ -14,7 +14,7 @@ public sealed class ReloadResults
     public Task<ReloadResult> Next => Volatile.Read(ref _next).Task;
 
     /// <summary>Call it before the file is read.</summary>
-    /// <returns>The place for the result of this reload.</returns>
+    /// <returns>The source on which the caller sets the result of this reload.</returns>
     public TaskCompletionSource<ReloadResult> Begin() => Interlocked.Exchange(ref _next, Create());
 
     private static TaskCompletionSource<ReloadResult> Create() =>

@@ -20,7 +20,7 @@ internal static class CallerLookup
         );
         if (socket is null)
         {
-            // A local client has no socket if it has reset the connection, and has another one behind NAT.
+            // The socket of a local client is not found if it has reset the connection, or connects through NAT.
             var address = client.Address.IsIPv4MappedToIPv6 ? ends.Client.Address : client.Address;
             return HostAddresses.IsLocalAddress(address) ? Caller.OtherLocalUser : Caller.Remote;
         }

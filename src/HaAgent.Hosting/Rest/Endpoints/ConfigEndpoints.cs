@@ -175,7 +175,7 @@ internal sealed class ConfigEndpoints(
         journal.NoteRequest(RequestSubjects.ForConfig(config), request.GetOrigin());
         var json = JsonText.Compact(config);
 
-        // The checks of a large document may have used up the time of the read.
+        // The write gets a new deadline, because validating a large document can take seconds.
         return dcs.WriteAsync(DcsRecord.Config, json, version, clusters.GetDeadline(), request.GetStoppingToken());
     }
 

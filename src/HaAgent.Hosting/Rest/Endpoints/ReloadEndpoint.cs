@@ -26,7 +26,7 @@ internal sealed class ReloadEndpoint(OperatorRequestDispatcher loop, ReloadResul
 
         try
         {
-            // The stopping token is also canceled if this reload moves the listener.
+            // Do not use the stopping token: a reload that changes restapi.listen cancels it.
             var result = await next.WaitAsync(ResultTimeout, clock, CancellationToken.None);
             if (result.Message is null)
             {

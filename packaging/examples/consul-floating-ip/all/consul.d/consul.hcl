@@ -10,7 +10,7 @@ bind_addr = "{{ GetPrivateInterfaces | exclude \"address\" \"^10.0.0.100\" | att
 leave_on_terminate      = false
 skip_leave_on_interrupt = true
 
-# Whoever can write to Consul controls the cluster, so its API and its servers require a certificate from the CA.
+# Write access to Consul controls the cluster, so its API and its servers require a certificate from the CA.
 ca_file         = "/etc/ssl/demo/ca.crt"
 cert_file       = "/etc/ssl/demo/host.crt"
 key_file        = "/etc/ssl/demo/host.key"
