@@ -24,6 +24,7 @@ using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Platform.Network;
+using HaAgent.Platform.Threading;
 using HaAgent.Postgres;
 using HaAgent.Postgres.Configuration.Preflight;
 using HaAgent.Postgres.Configuration.Settings;
@@ -234,6 +235,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     /// <returns>The exit code of the process.</returns>
     public async Task<int> RunAsync(IServiceProvider services)
     {
+        BackgroundTask.ProcessLogger = _logger;
         using var credentials = CredentialFiles.Shared.Watch(Clock, _logger, _settings.ReloadCredentials);
         try
         {

@@ -1,5 +1,6 @@
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Threading;
 
 namespace HaAgent.Dcs.Caching;
 
@@ -135,7 +136,7 @@ internal abstract class CachingDcs : IAsyncDisposable
         if (!_stopSource.IsCancellationRequested)
         {
             await _stopSource.CancelOnCurrentContextAsync();
-            await _watching.IgnoreErrors();
+            await _watching;
             _stopSource.Dispose();
         }
 
@@ -149,5 +150,7 @@ internal abstract class CachingDcs : IAsyncDisposable
     protected virtual void WakeWatch() => _connection.Freshness.Signal();
 
     protected void StartWatch(Func<CancellationToken, Task> watch, TimeSpan firstDelay) =>
-        _watching = new WatchSupervisor(_connection, firstDelay).RunAsync(watch, _stopSource.Token);
+        _watching = new WatchSupervisor(_connection, firstDelay)
+            .RunAsync(watch, _stopSource.Token)
+            .Observe("watching the DCS", _connection.Log);
 }

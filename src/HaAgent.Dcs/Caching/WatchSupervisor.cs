@@ -17,7 +17,7 @@ internal sealed partial class WatchSupervisor(DcsConnection connection, TimeSpan
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
 
     private readonly RetryBackoff _backoff = new(MinBackoff, MaxBackoff) { Delay = MinBackoff };
-    private Instant _nextLogAt;
+    private readonly RepeatFilter _crashes = new(LogInterval, connection.Clock);
 
     /// <summary>Runs until it is canceled, and then throws <see cref="OperationCanceledException"/>.</summary>
     public async Task RunAsync(Func<CancellationToken, Task> watch, CancellationToken cancellationToken)
@@ -46,9 +46,8 @@ internal sealed partial class WatchSupervisor(DcsConnection connection, TimeSpan
 
     private void Report(Exception error)
     {
-        if (connection.Now >= _nextLogAt)
+        if (_crashes.IsFirst("crash"))
         {
-            _nextLogAt = connection.Now + LogInterval;
             LogCrash(connection.Log, error);
         }
     }

@@ -24,8 +24,8 @@ internal sealed partial class OutageReporter(string product, string subject, Fun
     private static readonly TimeSpan MaxReportDelay = TimeSpan.FromSeconds(10);
 
     private readonly HashSet<string> _reportedCauses = [];
+    private readonly RepeatFilter _repeats = new(ReminderInterval);
     private Instant? _failingSince;
-    private Instant? _reportedAt;
 
     /// <summary>Records a failed request, and logs the outage if a message is due.</summary>
     /// <param name="details">Text to append to the cause. A change of it does not count as a new cause.</param>
@@ -38,15 +38,19 @@ internal sealed partial class OutageReporter(string product, string subject, Fun
             return;
         }
 
-        var isNewCause = _reportedCauses.Count < MaxCauses && _reportedCauses.Add(cause);
-        if (_reportedAt is null)
+        var isStart = _reportedCauses.Count == 0;
+        if (_reportedCauses.Count < MaxCauses)
         {
-            _reportedAt = now;
+            _reportedCauses.Add(cause);
+        }
+
+        var isDue = _repeats.IsNew(subject, string.Join('\n', _reportedCauses), now);
+        if (isStart)
+        {
             LogStart(log, subject, cause + details);
         }
-        else if (isNewCause || now - _reportedAt >= ReminderInterval)
+        else if (isDue)
         {
-            _reportedAt = now;
             LogReminder(log, subject, duration.TotalSeconds, cause + details);
         }
     }
@@ -54,13 +58,12 @@ internal sealed partial class OutageReporter(string product, string subject, Fun
     /// <summary>Records the success of a request that needs a quorum, and logs the end of a reported outage.</summary>
     public void RecordSuccess()
     {
-        if (_failingSince is { } since && _reportedAt is not null)
+        if (_repeats.Forget(subject) && _failingSince is { } since)
         {
             LogEnd(log, product, (getNow() - since).TotalSeconds);
         }
 
         _failingSince = null;
-        _reportedAt = null;
         _reportedCauses.Clear();
     }
 

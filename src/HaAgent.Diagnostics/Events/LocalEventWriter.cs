@@ -11,7 +11,7 @@ internal sealed partial class LocalEventWriter(IEventSink sink)
     /// <summary>A step that keeps failing is retried every few seconds, but is recorded only this often.</summary>
     private static readonly TimeSpan RepeatInterval = TimeSpan.FromMinutes(10);
 
-    private readonly Dictionary<string, (string Message, Instant At)> _lastFailures = [];
+    private readonly RepeatFilter _failures = new(RepeatInterval);
     private long _count;
 
     /// <summary>Returns the text without its numbers, which change while the situation stays the same.</summary>
@@ -30,7 +30,7 @@ internal sealed partial class LocalEventWriter(IEventSink sink)
 
     public void Write(NodeView view, string kind, string message, EventInitiator initiator, bool isWarning = false)
     {
-        _lastFailures.Remove(kind);
+        _failures.Forget(kind);
         sink.Record(Create(view, kind, message) with { Initiator = initiator, Warning = isWarning });
     }
 
@@ -40,14 +40,9 @@ internal sealed partial class LocalEventWriter(IEventSink sink)
     /// <summary>Records a failure, unless the last event of its kind was the same failure and is recent.</summary>
     public void WriteFailure(NodeView view, string kind, string message, EventInitiator initiator)
     {
-        var isRepeated =
-            _lastFailures.TryGetValue(kind, out var last)
-            && last.Message == message
-            && view.At < last.At + RepeatInterval;
-        if (!isRepeated)
+        if (_failures.IsNew(kind, message, view.At))
         {
-            Write(view, kind, message, initiator, isWarning: true);
-            _lastFailures[kind] = (message, view.At);
+            sink.Record(Create(view, kind, message) with { Initiator = initiator, Warning = true });
         }
     }
 

@@ -10,6 +10,7 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Server;
+using HaAgent.Model.Values;
 using HaAgent.Operations;
 using HaAgent.Operations.Execution;
 using HaAgent.Operations.Plans;
@@ -38,7 +39,7 @@ internal sealed class OperationService : BackgroundService, IOperationHost
 
     /// <summary>Keeps a dry run and the cleanup from using the same scratch directory at once.</summary>
     private readonly SemaphoreSlim _scratch = new(1);
-    private string? _lastCleanUpError;
+    private readonly RepeatFilter _cleanUpErrors = new();
 
     public OperationService(
         LocalMember member,
@@ -179,7 +180,7 @@ internal sealed class OperationService : BackgroundService, IOperationHost
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or StepFailedException)
         {
             // The runner retries every few seconds, so log only a new error.
-            if (Interlocked.Exchange(ref _lastCleanUpError, e.Message) != e.Message)
+            if (_cleanUpErrors.IsNew(e.Message))
             {
                 _reporter.LogCleanUpFailure(e.Message);
             }

@@ -9,6 +9,8 @@ using HaAgent.Hosting.Options;
 using HaAgent.Hosting.Rest;
 using HaAgent.Hosting.Rest.Http;
 using HaAgent.Hosting.Rest.PeerClient;
+using HaAgent.Model.Values;
+using HaAgent.Platform.Threading;
 
 namespace HaAgent.Features.Web;
 
@@ -79,12 +81,12 @@ internal sealed class WebService(MonitorSources sources, Task<RestApi> restApi, 
         // The page has its own connections to the members, so that an election never waits for one of them.
         var client = new AgentMemberClient(ctl, sources.Clock, logger);
         _active = new ActivePage(options, client, logger, new());
-        _stopped = RunAsync(_active, previous: _stopped);
+        _stopped = RunAsync(_active, previous: _stopped).Observe("serving the web page", logger);
     }
 
     private void StopActive()
     {
-        _ = _active?.Stop.CancelAsync();
+        _ = _active?.Stop.CancelAsync().Observe("stopping the web page");
         _active = null;
     }
 
@@ -94,16 +96,15 @@ internal sealed class WebService(MonitorSources sources, Task<RestApi> restApi, 
         await previous.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         using var client = page.Client;
         var stoppingToken = page.Stop.Token;
-        string? loggedProblem = null;
+        var problems = new RepeatFilter();
         while (!stoppingToken.IsCancellationRequested)
         {
             var serving = ServeAsync(page, stoppingToken);
             await serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (serving.Exception?.GetBaseException().Message is { } problem && problem != loggedProblem)
+            if (serving.Exception?.GetBaseException().Message is { } problem && problems.IsNew(problem))
             {
                 var (host, port) = page.Options.Listen.GetValueOrDefault();
                 WebLog.NotAvailable(page.Logger, host, port, problem);
-                loggedProblem = problem;
             }
 
             await Task.Delay(RetryInterval, sources.Clock, stoppingToken)
@@ -141,7 +142,7 @@ internal sealed class WebService(MonitorSources sources, Task<RestApi> restApi, 
                 async (context, next) =>
                 {
                     await permits.WaitAsync(context.RequestAborted);
-                    _ = ReturnPermitAsync();
+                    _ = ReturnPermitAsync().Observe("limiting the requests", page.Logger);
                     await security.HandleAsync(context, next);
                 }
             );

@@ -5,6 +5,7 @@ using HaAgent.Model.Events;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
 using HaAgent.Platform.Linux;
+using HaAgent.Platform.Threading;
 using HaAgent.Postgres.Server.Persistence;
 
 namespace HaAgent.Hosting.Events;
@@ -201,7 +202,7 @@ internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, IL
             _diskBusySince = Instant.Now(clock);
 
             // The caller may be the HA loop just before a fence, and Thread.Start waits until the new thread runs.
-            _ = Task.Run(() => BlockingWork.RunAsync(DoDiskWork));
+            _ = Task.Run(() => BlockingWork.RunAsync(DoDiskWork)).Observe("saving the events", logger);
         }
     }
 

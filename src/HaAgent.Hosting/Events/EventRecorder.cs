@@ -4,6 +4,7 @@ using HaAgent.Diagnostics.Events;
 using HaAgent.Hosting.Rest.Endpoints;
 using HaAgent.Model.Events;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Threading;
 using HaAgent.Postgres.Server.Persistence;
 
 namespace HaAgent.Hosting.Events;
@@ -157,22 +158,11 @@ internal sealed class EventRecorder : IEventSink, IRequestJournal, IDisposable
 
     private void RunInBackground(Func<Task> work)
     {
-        var task = Task.Run(async () =>
-        {
-            try
-            {
-                await work();
-            }
-            catch (Exception e)
-            {
-                if (!_exiting.IsCancellationRequested)
-                {
-                    JournalLog.InternalError(_logger, e);
-                }
-            }
-        });
+        const string activity = "recording an event";
+        var task = Task.Run(work).Observe(activity, _logger);
         _unresolved[task] = true;
-        _ = task.ContinueWith(ended => _unresolved.TryRemove(ended, out _), TaskScheduler.Default);
+        _ = task.ContinueWith(ended => _unresolved.TryRemove(ended, out _), TaskScheduler.Default)
+            .Observe(activity, _logger);
     }
 
     private async Task ResolveAsync(SharedEvent shared)

@@ -10,13 +10,6 @@ internal static partial class JournalLog
     public static partial void JournalRecovered(ILogger logger, string path);
 
     [LoggerMessage(
-        EventId = 7402,
-        Level = LogLevel.Error,
-        Message = "Internal error while recording an event. The cluster is not affected. Please report this as a bug"
-    )]
-    public static partial void InternalError(ILogger logger, Exception exception);
-
-    [LoggerMessage(
         EventId = 7410,
         Level = LogLevel.Warning,
         Message = "The webhook {Webhook} has not accepted the event {Id}: {Failure}. The delivery will be retried"

@@ -13,6 +13,7 @@ using HaAgent.Model.Events;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Platform.Network;
+using HaAgent.Platform.Threading;
 using Polly;
 using Polly.Retry;
 using Polly.Timeout;
@@ -57,7 +58,7 @@ internal sealed class WebhookSender : IDisposable
             .AddRetry(CreateRetryOptions())
             .AddTimeout(new TimeoutStrategyOptions { TimeoutGenerator = _ => new(Options.Timeout) })
             .Build();
-        _delivery = Task.Run(DeliverAllAsync);
+        _delivery = Task.Run(DeliverAllAsync).Observe("sending events to a webhook", _logger);
     }
 
     public WebhookOptions Options => _endpoint.Options;

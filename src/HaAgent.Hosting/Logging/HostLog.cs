@@ -113,13 +113,6 @@ internal static partial class HostLog
     )]
     public static partial void RestNotStarted(ILogger logger, string problem);
 
-    [LoggerMessage(
-        EventId = 6012,
-        Level = LogLevel.Error,
-        Message = "Applying or saving changed settings failed unexpectedly; some of them may not be in effect"
-    )]
-    public static partial void SettingsTaskFailed(ILogger logger, Exception exception);
-
     [LoggerMessage(EventId = 6210, Level = LogLevel.Critical, Message = "{Problem}")]
     public static partial void StartRefused(ILogger logger, string problem);
 

@@ -19,9 +19,10 @@ internal sealed class LogDelivery(
     Action waitBeforeFirstWrite
 ) : ILogEventSink, IDisposable
 {
+    private readonly RepeatFilter _problems = new();
+
     // Cleared after use, because the delegate keeps the previous pipeline from being garbage collected.
     private Action? _waitBeforeFirstWrite = waitBeforeFirstWrite;
-    private ErrorMessage? _lastProblem;
 
     public void Emit(LogEvent logEvent)
     {
@@ -30,15 +31,14 @@ internal sealed class LogDelivery(
 
         if (Write(logEvent) is not { } problem)
         {
-            _lastProblem = null;
+            _problems.Clear();
             ReportLostRecords();
             return;
         }
 
         lost.CountWriteFailure();
-        if (problem != _lastProblem)
+        if (_problems.IsNew(problem.Text))
         {
-            _lastProblem = problem;
             LoggingLog.WriteFailed(CreateDirectLogger(report => fallbackSink?.Emit(report)), problem.Text);
         }
 

@@ -8,6 +8,7 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Cluster.Records;
 using HaAgent.Model.Values;
 using HaAgent.Platform.Network;
+using HaAgent.Platform.Threading;
 using HaAgent.Runtime.Status;
 
 namespace HaAgent.Hosting.LostQuorum;
@@ -34,7 +35,7 @@ internal sealed partial class AbandonedDcsMarker(
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(12);
 
     private readonly ILogger _logger = logs.CreateLogger("HaAgent.Recovery");
-    private readonly ConcurrentDictionary<string, bool> _reportedFailures = [];
+    private readonly RepeatFilter _failures = new();
 
     /// <summary>The addresses whose etcd has the record, because it was marked or has joined the new cluster.</summary>
     private readonly ConcurrentDictionary<Uri, ulong> _marked = [];
@@ -59,7 +60,8 @@ internal sealed partial class AbandonedDcsMarker(
 
         while (await wakeUps.Reader.ReadAsync(stoppingToken))
         {
-            await MarkAllAsync(stoppingToken);
+            // An exception would stop the host, and with it PostgreSQL.
+            await MarkAllAsync(stoppingToken).Observe("marking the former DCS as abandoned", _logger);
         }
     }
 
@@ -144,7 +146,7 @@ internal sealed partial class AbandonedDcsMarker(
 
     private void LogFailure(IOperatorDcs dcs)
     {
-        if (_reportedFailures.TryAdd(dcs.Address, true))
+        if (_failures.IsFirst(dcs.Address))
         {
             NotMarked(_logger, dcs.Address, dcs.LastFailure);
         }

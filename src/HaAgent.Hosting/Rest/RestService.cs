@@ -1,6 +1,7 @@
 using HaAgent.Configuration.Options;
 using HaAgent.Hosting.Logging;
 using HaAgent.Model.Settings;
+using HaAgent.Platform.Threading;
 
 namespace HaAgent.Hosting.Rest;
 
@@ -91,7 +92,7 @@ internal sealed class RestService(IServiceProvider services, RestApiOptions opti
                 Publish(api);
                 if (api.HasPendingMove)
                 {
-                    _moveTask ??= RetryMoveAsync(api, _disposing.Token);
+                    _moveTask ??= RetryMoveAsync(api, _disposing.Token).Observe("moving the REST API", _logger);
                 }
             }
         }
@@ -104,7 +105,7 @@ internal sealed class RestService(IServiceProvider services, RestApiOptions opti
     public async ValueTask DisposeAsync()
     {
         await _disposing.CancelAsync();
-        await (_moveTask ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await (_moveTask ?? Task.CompletedTask);
         await _mutex.WaitAsync();
         if (_api is { } api)
         {

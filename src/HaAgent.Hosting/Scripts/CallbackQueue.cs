@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Threading;
 
 namespace HaAgent.Hosting.Scripts;
 
@@ -47,7 +48,9 @@ internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<P
             if (callback.Kind == CallbackKind.OnReload)
             {
                 _pendingReload = entry ?? _pendingReload; // One pending on_reload covers all earlier reloads.
-                _reloadWorker ??= _pendingReload is null ? null : RunPendingReloadAsync();
+                _reloadWorker ??= _pendingReload is null
+                    ? null
+                    : RunPendingReloadAsync().Observe("running on_reload", logger);
                 return;
             }
 
@@ -71,7 +74,7 @@ internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<P
             {
                 _pending.RemoveAll(pending => pending.Callback == callback);
                 _pending.Add(entry);
-                _worker ??= RunPendingAsync();
+                _worker ??= RunPendingAsync().Observe("running the callbacks", logger);
             }
         }
     }

@@ -28,12 +28,12 @@ internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger l
     // Find the path at startup, because /proc/self/exe no longer resolves after the file has been replaced.
     private readonly string _executable = FindExecutable();
     private readonly string[] _arguments = Environment.GetCommandLineArgs()[1..];
+    private readonly RepeatFilter _obstacles = new();
     private volatile bool _isRequested;
     private volatile bool _isDisabled;
 
     // Only the loop thread uses these fields.
     private Task<ErrorMessage?>? _check;
-    private string? _loggedObstacle;
 
     /// <summary>Raised on any thread when <see cref="OnCycleCompleted"/> can take the next step.</summary>
     public event Action? Changed;
@@ -83,7 +83,7 @@ internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger l
         var check = _check;
         _isRequested = false;
         _check = null;
-        _loggedObstacle = null;
+        _obstacles.Clear();
         var problem = check.Result ?? NetworkCapabilities.WithInheritance(Execute);
         SelfRestartLog.Refused(logger, ProductVersion.Current, problem.Text);
     }
@@ -92,9 +92,8 @@ internal sealed class InPlaceRestart(LocalConfiguration configuration, ILogger l
     {
         // The files may change during the wait, so they are checked again afterwards.
         _check = null;
-        if (obstacle != _loggedObstacle)
+        if (_obstacles.IsNew(obstacle))
         {
-            _loggedObstacle = obstacle;
             SelfRestartLog.Postponed(logger, obstacle);
         }
     }

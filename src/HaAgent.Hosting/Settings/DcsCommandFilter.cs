@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
 using HaAgent.Model.Settings.Dynamic;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Hosting.Settings;
 
@@ -13,7 +14,7 @@ internal sealed partial class DcsCommandFilter(ILogger logger)
 {
     private static readonly string[] ArchiveParameters = ["archive_command", "archive_library"];
 
-    private (string Ignored, bool StopsArchiving) _logged = ("", false);
+    private readonly RepeatFilter _repeats = new();
 
     /// <summary>
     /// Returns a copy of the dynamic configuration without the settings that this node must not apply. Logs the ignored
@@ -30,17 +31,15 @@ internal sealed partial class DcsCommandFilter(ILogger logger)
 
     private void LogChanges(string ignored, bool stopsArchiving)
     {
-        if (ignored != _logged.Ignored && ignored.Length > 0)
+        if (_repeats.IsNew(ignored))
         {
             LogIgnored(logger, ignored);
         }
 
-        if (stopsArchiving && !_logged.StopsArchiving)
+        if (_repeats.IsNew("archiving", stopsArchiving ? "stops" : null))
         {
             LogArchivingStops(logger);
         }
-
-        _logged = (ignored, stopsArchiving);
     }
 
     private static bool IsArchiveParameter(string name) =>

@@ -1,24 +1,23 @@
 using HaAgent.Hosting.Logging;
 using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 
 namespace HaAgent.Hosting.Settings;
 
 /// <summary>Logs the problems of the dynamic configuration when they change. Not thread-safe.</summary>
 internal sealed class SettingsProblemLogger(ILogger logger)
 {
-    private string? _loggedNotices;
+    private readonly RepeatFilter _notices = new();
     private List<(string Problem, string Consequence)> _loggedInvalid = [];
 
     /// <summary>Logs all notices, unless they are the same as in the previous call.</summary>
     public void LogNotices(IReadOnlyList<string> notices)
     {
-        var joined = string.Join('\n', notices);
-        if (joined == _loggedNotices)
+        if (!_notices.IsNew(string.Join('\n', notices)))
         {
             return;
         }
 
-        _loggedNotices = joined;
         foreach (var notice in notices)
         {
             HostLog.Notice(logger, notice);

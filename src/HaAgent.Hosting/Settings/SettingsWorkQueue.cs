@@ -1,5 +1,6 @@
 using HaAgent.Hosting.Logging;
 using HaAgent.Model.Settings;
+using HaAgent.Platform.Threading;
 
 namespace HaAgent.Hosting.Settings;
 
@@ -12,12 +13,9 @@ internal sealed class SettingsWorkQueue(ILogger logger)
     private Task _last = Task.CompletedTask;
 
     /// <summary>Queues the work, and returns without running any of it.</summary>
-    public void Enqueue(Func<Task> work) => _last = RunAfterAsync(_last, work);
+    public void Enqueue(Func<Task> work) =>
+        _last = RunAfterAsync(_last, work).Observe("applying or saving changed settings", logger);
 
-    /// <summary>
-    /// Runs <paramref name="work"/> on the thread pool after <paramref name="previous"/>. Exceptions are logged instead
-    /// of thrown, because the last task of the chain is never awaited.
-    /// </summary>
     private async Task RunAfterAsync(Task previous, Func<Task> work)
     {
         await previous.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
@@ -28,15 +26,6 @@ internal sealed class SettingsWorkQueue(ILogger logger)
         catch (ConfigurationException e)
         {
             HostLog.ReloadRejected(logger, e.Message);
-        }
-        catch (OperationCanceledException)
-        {
-            // The agent is shutting down, so the change is no longer needed.
-        }
-        catch (Exception e)
-        {
-            // The exception is logged. A bug here is no reason to fence a primary.
-            HostLog.SettingsTaskFailed(logger, e);
         }
     }
 }

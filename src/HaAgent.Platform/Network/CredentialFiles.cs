@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using HaAgent.Model.Settings;
+using HaAgent.Platform.Threading;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Platform.Network;
@@ -87,11 +88,11 @@ public sealed partial class CredentialFiles
     {
         _watchLogger = logger;
         var timer = new PeriodicTimer(PollInterval, clock);
-        _ = PollAsync(timer, onChange);
+        _ = PollAsync(timer, logger, onChange).Observe("watching the credential files", logger);
         return timer;
     }
 
-    private async Task PollAsync(PeriodicTimer timer, Action? onChange)
+    private async Task PollAsync(PeriodicTimer timer, ILogger logger, Action? onChange)
     {
         // A process without credential files needs no wake-ups.
         timer.Period = Timeout.InfiniteTimeSpan;
@@ -100,15 +101,30 @@ public sealed partial class CredentialFiles
         long reported = 0;
         while (await timer.WaitForNextTickAsync().ConfigureAwait(false))
         {
-            foreach (var (_, entry) in _entries)
+            foreach (var ((file, _), entry) in _entries)
             {
-                Refresh(entry);
+                TryStep($"reading {file.Path}", () => Refresh(entry));
             }
 
-            if (reported != Version)
+            var version = Version;
+            if (reported != version && TryStep("reloading the changed credentials", onChange))
             {
-                reported = Version;
-                onChange?.Invoke();
+                reported = version;
+            }
+        }
+
+        // A failed step is repeated at the next poll, and must not keep the other files from being reloaded.
+        bool TryStep(string activity, Action? step)
+        {
+            try
+            {
+                step?.Invoke();
+                return true;
+            }
+            catch (Exception e)
+            {
+                BackgroundTask.Report(e, activity, logger);
+                return false;
             }
         }
     }

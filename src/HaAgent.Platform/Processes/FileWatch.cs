@@ -1,4 +1,5 @@
 using HaAgent.Platform.Linux;
+using HaAgent.Platform.Threading;
 using Microsoft.Win32.SafeHandles;
 
 namespace HaAgent.Platform.Processes;
@@ -65,7 +66,7 @@ public sealed class FileWatch : IDisposable
         _registration.Dispose();
 
         // The kernel takes several milliseconds to close an inotify descriptor, and clients may be waiting.
-        _ = Task.Run(_descriptor.Dispose);
+        _ = Task.Run(_descriptor.Dispose).Observe("closing an inotify descriptor");
     }
 
     private unsafe void OnEvent()

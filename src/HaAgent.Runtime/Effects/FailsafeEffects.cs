@@ -30,7 +30,7 @@ internal sealed class FailsafeEffects(
 {
     private const string Activity = "the failsafe promise file";
 
-    private readonly RepeatFilter _refusalLogFilter = new(clock, LogLevel.Warning, TimeSpan.FromSeconds(30));
+    private readonly RepeatFilter _refusalLogFilter = new(TimeSpan.FromSeconds(30), clock);
 
     /// <summary>The last promise that was saved to disk; null if there is none.</summary>
     private FailsafePromise? _savedPromise;
@@ -97,7 +97,7 @@ internal sealed class FailsafeEffects(
             : await peers.RequestFailsafeAsync(decision.Members, body, decision.Timeout, CancellationToken.None);
         foreach (var refusal in responses.Where(response => response.PromisedFor is null))
         {
-            var level = _refusalLogFilter.GetLevel(refusal.Name.Value, refusal.Detail);
+            var level = _refusalLogFilter.GetLevel(LogLevel.Warning, refusal.Name.Value, refusal.Detail);
             EffectsLog.FailsafeRefused(logger, level, refusal.Name, refusal.Detail);
         }
 

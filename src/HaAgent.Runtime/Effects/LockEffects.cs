@@ -36,7 +36,7 @@ internal sealed class LockEffects(
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
 
     private readonly DcsWriter _writer = new(dcs, loop.Logger);
-    private readonly RepeatFilter _refusals = new(loop.Clock, LogLevel.Information, TimeSpan.FromSeconds(10));
+    private readonly RepeatFilter _refusals = new(TimeSpan.FromSeconds(10), loop.Clock);
 
     public IFloatingIp? FloatingIp { get; init; }
 
@@ -297,7 +297,7 @@ internal sealed class LockEffects(
                 // Losing an election to another candidate is normal. Repeated refusals in one election add nothing.
                 var level =
                     request == DcsRequest.Acquiring
-                        ? _refusals.GetLevel("election", $"{view.State.Dcs.Loss?.At.Ticks}")
+                        ? _refusals.GetLevel(LogLevel.Information, "election", $"{view.State.Dcs.Loss?.At.Ticks}")
                         : LogLevel.Warning;
                 EffectsLog.LeaseNotHeld(loop.Logger, level, result.Detail);
                 break;

@@ -14,7 +14,7 @@ namespace HaAgent.Runtime.Effects;
 /// <summary>Polls the other members for their WAL positions, and reports each response as an event.</summary>
 internal sealed class PeerPoller(IPeers peers, IServerProbe postgres, LoopServices loop)
 {
-    private readonly RepeatFilter _statusLogFilter = new(loop.Clock, LogLevel.Information, TimeSpan.FromSeconds(30));
+    private readonly RepeatFilter _statusLogFilter = new(TimeSpan.FromSeconds(30), loop.Clock);
 
     /// <summary>Starts a poll in the background.</summary>
     public void Start(NodeView view, ImmutableArray<PeerAddress> addresses, TimeSpan timeout)
@@ -71,7 +71,12 @@ internal sealed class PeerPoller(IPeers peers, IServerProbe postgres, LoopServic
     }
 
     private void LogStatus(NodeName name, string source, string status) =>
-        EffectsLog.PeerStatus(loop.Logger, _statusLogFilter.GetLevel($"{source} {name}", status), name, status);
+        EffectsLog.PeerStatus(
+            loop.Logger,
+            _statusLogFilter.GetLevel(LogLevel.Information, $"{source} {name}", status),
+            name,
+            status
+        );
 
     private static string Describe(RemoteServerState state) =>
         state switch

@@ -14,7 +14,7 @@ internal sealed class HousekeepingBackoff(LoopServices loop)
     public static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<string, Instant> _notBefore = new(StringComparer.Ordinal);
-    private readonly RepeatFilter _failures = new(loop.Clock, LogLevel.Warning, TimeSpan.FromMinutes(5));
+    private readonly RepeatFilter _failures = new(TimeSpan.FromMinutes(5), loop.Clock);
 
     public bool IsPostponed(HousekeepingTask task, Instant now) =>
         _notBefore.TryGetValue(task.Name, out var at) && now < at;
@@ -46,7 +46,12 @@ internal sealed class HousekeepingBackoff(LoopServices loop)
 
     public void HandleFailure(HousekeepingTask task, string detail, TimeSpan delay)
     {
-        HousekeepingLog.TaskFailed(loop.Logger, _failures.GetLevel(task.Name, detail), task.Name, detail);
+        HousekeepingLog.TaskFailed(
+            loop.Logger,
+            _failures.GetLevel(LogLevel.Warning, task.Name, detail),
+            task.Name,
+            detail
+        );
         RetryAfter(task, delay);
     }
 

@@ -19,10 +19,11 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
     private static readonly TimeSpan FinalSaveTimeout = TimeSpan.FromSeconds(1);
 
     private readonly RollbackReporter _rollbacks = new(loop.Logger);
+    private readonly RepeatFilter _errors = new();
     private NodeRecord _saved = new();
     private Task _saving = Task.CompletedTask;
     private Instant _nextSaveAt;
-    private string _lastError = "";
+    private bool _hasFailed;
 
     public void Load()
     {
@@ -65,7 +66,7 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
     /// periodic save. After a failed save, no change is urgent, so that retries are rate-limited.
     /// </summary>
     private bool IsUrgent(NodeView view, NodeRecord record) =>
-        _lastError.Length == 0
+        !_hasFailed
         && (
             !view.IsRunning()
             || !GetTlsKeys(record).SequenceEqual(GetTlsKeys(_saved))
@@ -88,16 +89,12 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
             () => file.SaveAsync(record, CancellationToken.None),
             StepResult.InternalError
         );
-        if (result.Succeeded)
-        {
-            _saved = record;
-        }
-        else if (result.Detail != _lastError)
+        _hasFailed = !result.Succeeded;
+        _saved = _hasFailed ? _saved : record;
+        if (_errors.IsNew(_hasFailed ? result.Detail : null))
         {
             NotSaved(loop.Logger, result.Detail);
         }
-
-        _lastError = result.Detail;
     }
 
     [LoggerMessage(

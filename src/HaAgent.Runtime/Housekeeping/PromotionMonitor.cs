@@ -14,18 +14,17 @@ internal sealed partial class PromotionMonitor(IServerProbe postgres, LoopServic
 {
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1);
 
+    private readonly RepeatFilter _problems = new();
     private bool _isSampling;
-    private string? _problem;
 
     public void Update(NodeView view)
     {
         var problem = PromotionDeadline.DescribeProblem(view);
-        if (problem is not null && problem != _problem)
+        if (_problems.IsNew(problem))
         {
             PromotionDelayed(loop.Logger, problem);
         }
 
-        _problem = problem;
         if (view.State.PromotionProgress.PendingSince is not null && !_isSampling)
         {
             _isSampling = true;

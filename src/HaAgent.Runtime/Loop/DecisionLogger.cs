@@ -19,7 +19,7 @@ internal sealed class DecisionLogger(ILogger heartbeatLogger, LoopServices loop)
     private readonly UnreadableRecordReporter _unreadable = new(loop.Logger);
     private readonly StalledStartupReporter _stalledStartup = new(loop.Logger);
     private readonly PostponedReloadReporter _postponedReload = new(loop.Logger);
-    private readonly RepeatFilter _electionSteps = new(loop.Clock, LogLevel.Information, TimeSpan.FromSeconds(10));
+    private readonly RepeatFilter _electionSteps = new(TimeSpan.FromSeconds(10), loop.Clock);
 
     private (string RuleId, ReasonId Reason) _lastLogged;
     private bool _guardFiringLogged;
@@ -101,7 +101,7 @@ internal sealed class DecisionLogger(ILogger heartbeatLogger, LoopServices loop)
     /// <summary>A candidate repeats the same steps twice a second for as long as the DCS refuses the lock.</summary>
     private LogLevel GetLevel(NodeView view, Decision decision) =>
         view.IsLeaderless() && decision is Decision.AcquireLock or Decision.PollPeers or Decision.Wait
-            ? _electionSteps.GetLevel($"{decision.Reason.Id}", $"{view.State.Dcs.Loss?.At.Ticks}")
+            ? _electionSteps.GetLevel(LogLevel.Information, $"{decision.Reason.Id}", $"{view.State.Dcs.Loss?.At.Ticks}")
             : GetLevel(decision);
 
     /// <summary>

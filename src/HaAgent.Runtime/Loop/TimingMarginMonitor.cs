@@ -20,7 +20,7 @@ internal sealed class TimingMarginMonitor(LoopServices loop, LoopMeter meter)
     /// <summary>How often each kind of warning is logged, and how long it is published as a problem.</summary>
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
 
-    private readonly RepeatFilter _logFilter = new(loop.Clock, LogLevel.Warning, WarningInterval);
+    private readonly RepeatFilter _logFilter = new(WarningInterval, loop.Clock);
 
     /// <summary>When the first attempt of the renewal in progress was sent.</summary>
     private Instant? _renewingSince;
@@ -115,7 +115,7 @@ internal sealed class TimingMarginMonitor(LoopServices loop, LoopMeter meter)
         var problem =
             $"{measurement}, and a primary is fenced after a delay of {Format(margin)}; "
             + $"{advice}, or {(isProfileInForce ? "set haagent.failover_profile to default" : "raise ttl")}";
-        var level = _logFilter.GetLevel(kind, text: "");
+        var level = _logFilter.GetLevel(LogLevel.Warning, kind, text: "");
         LoopLog.TimingMarginIsSmall(loop.Logger, level, settings.Timing, problem);
         _problemEndsAt = view.At + WarningInterval;
 

@@ -25,10 +25,9 @@ internal sealed class LogicalSlotManager(
     private readonly SlotCopyVerifier _verifier = new();
     private readonly SortedSet<string> _copiesLackingWal = new(StringComparer.Ordinal);
     private readonly List<string> _failedCopies = [];
+    private readonly RepeatFilter _repeats = new();
     private (int Pid, bool InRecovery, bool FollowsPrimary, string SlotNames) _lastState;
     private bool _isBusy;
-    private string _lastProblems = "";
-    private string _lastNameConflicts = "";
 
     /// <summary>
     /// Starts a round of slot maintenance once per <c>loop_wait</c>, and after a server start, a role change or the
@@ -350,12 +349,10 @@ internal sealed class LogicalSlotManager(
     /// <summary>Logs problems only when they change, because they may last for days.</summary>
     private void LogProblems(string problems)
     {
-        if (problems != _lastProblems && problems.Length > 0)
+        if (_repeats.IsNew("problems", problems))
         {
             SlotLog.SlotsOutOfSync(loop.Logger, problems);
         }
-
-        _lastProblems = problems;
     }
 
     /// <summary>Logs each created slot that has a position in <c>/status</c>, and so has existed before.</summary>
@@ -371,12 +368,10 @@ internal sealed class LogicalSlotManager(
     private void LogNameConflicts(NodeView view, ClusterState cluster)
     {
         var conflicts = string.Join(", ", WantedSlots.GetConflictingNames(view, cluster));
-        if (conflicts != _lastNameConflicts && conflicts.Length > 0)
+        if (_repeats.IsNew("conflicts", conflicts))
         {
             SlotLog.NameConflict(loop.Logger, conflicts);
         }
-
-        _lastNameConflicts = conflicts;
     }
 
     /// <summary>Collects the errors of one round.</summary>

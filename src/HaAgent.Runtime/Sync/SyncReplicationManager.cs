@@ -36,7 +36,7 @@ internal sealed class SyncReplicationManager(IDcs dcs, IServerReplication postgr
     private const string Activity = "a change of the synchronous standbys";
 
     private readonly SyncWarnings _warnings = new(loop.Logger);
-    private string? _lastError;
+    private readonly RepeatFilter _errors = new();
     private WriteOutcome _lastWriteOutcome;
     private Instant _nextResumeAt;
 
@@ -116,17 +116,16 @@ internal sealed class SyncReplicationManager(IDcs dcs, IServerReplication postgr
                 break;
             case SyncPolicy.SyncChange.SetStandbyNames names:
                 var result = await postgres.SetSyncStandbyNamesAsync(names.Value, CancellationToken.None);
+                if (!result.IsInterrupted && _errors.IsNew(result.Succeeded ? null : result.Detail))
+                {
+                    SyncLog.StandbyNamesNotSet(loop.Logger, result.Detail);
+                }
+
                 if (!result.Succeeded)
                 {
-                    if (!result.IsInterrupted && result.Detail != _lastError)
-                    {
-                        SyncLog.StandbyNamesNotSet(loop.Logger, result.Detail);
-                    }
-
                     await Task.Delay(RetryDelay, loop.Clock);
                 }
 
-                _lastError = result.Succeeded ? null : result.Detail;
                 break;
             default:
                 throw new UnreachableException();

@@ -15,19 +15,16 @@ internal sealed class SyncWarnings(ILogger logger)
 {
     /// <summary>The values that this leader has sent to <c>/sync</c> since it last saw the key change.</summary>
     private readonly HashSet<string> _expected = [];
+    private readonly RepeatFilter _repeats = new();
     private string? _lastSync;
     private bool _areCommitsBlocked;
-    private string? _distrusted;
-    private string? _stalled;
-    private string? _shortfall;
-    private string? _nonMember;
     private (string? Text, Instant Since) _pendingShortfall;
 
     /// <summary>
     /// A description of the shortfall of synchronous standbys, once the shortfall has lasted for <c>ttl</c>; otherwise
     /// null.
     /// </summary>
-    public string? Shortfall => _shortfall;
+    public string? Shortfall { get; private set; }
 
     public void Update(NodeView view)
     {
@@ -41,15 +38,15 @@ internal sealed class SyncWarnings(ILogger logger)
             }
         }
 
-        LogIfChanged(ref _distrusted, view.State.Replication.Distrusted.Problem, SyncLog.StandbyNameAmbiguous);
-        LogIfChanged(ref _stalled, StalledStandbys.GetNames(view).FirstOrDefault(), SyncLog.StandbyStalled);
+        LogIfChanged("distrusted", view.State.Replication.Distrusted.Problem, SyncLog.StandbyNameAmbiguous);
+        LogIfChanged("stalled", StalledStandbys.GetNames(view).FirstOrDefault(), SyncLog.StandbyStalled);
         // If the DCS or PostgreSQL could not be read, leave these two warnings unchanged.
         if (view.Cluster is { } cluster && view.Sql() is { } sql)
         {
             CheckShortfall(view, cluster, sql);
             if (view.IsMemberListComplete())
             {
-                LogIfChanged(ref _nonMember, FindNonMemberStandby(view, cluster), SyncLog.StandbyIsNotMember);
+                LogIfChanged("not a member", FindNonMemberStandby(view, cluster), SyncLog.StandbyIsNotMember);
             }
         }
 
@@ -125,7 +122,8 @@ internal sealed class SyncWarnings(ILogger logger)
         _pendingShortfall = current == _pendingShortfall.Text ? _pendingShortfall : (current, view.At);
         if (current is null || view.At >= _pendingShortfall.Since + view.Settings.Ttl)
         {
-            LogIfChanged(ref _shortfall, current, SyncLog.TooFewStandbys);
+            Shortfall = current;
+            LogIfChanged("shortfall", current, SyncLog.TooFewStandbys);
         }
     }
 
@@ -150,13 +148,11 @@ internal sealed class SyncWarnings(ILogger logger)
         _lastSync = current;
     }
 
-    private void LogIfChanged(ref string? lastLogged, string? current, Action<ILogger, string> log)
+    private void LogIfChanged(string subject, string? current, Action<ILogger, string> log)
     {
-        if (current is not null && current != lastLogged)
+        if (_repeats.IsNew(subject, current))
         {
             log(logger, current);
         }
-
-        lastLogged = current;
     }
 }

@@ -19,7 +19,7 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(500);
 
-    private readonly Dictionary<ConsulError, Instant> _rejectionsLoggedAt = [];
+    private readonly RepeatFilter _rejections = new(OutageReporter.ReminderInterval, clock);
     private readonly Lock _lock = new();
     private volatile ConsulError? _lastError;
     private volatile PendingToken? _pendingToken;
@@ -107,15 +107,9 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
         }
 
         _lastError = error;
-        lock (_lock)
+        if (error.IsPermanent && _rejections.IsFirst(error.Message))
         {
-            var wasLogged =
-                _rejectionsLoggedAt.TryGetValue(error, out var at) && Now - at < OutageReporter.ReminderInterval;
-            if (error.IsPermanent && !wasLogged)
-            {
-                _rejectionsLoggedAt[error] = Now;
-                ConsulLog.RequestRejected(Log, Address, error.Message);
-            }
+            ConsulLog.RequestRejected(Log, Address, error.Message);
         }
 
         return false;
@@ -172,7 +166,7 @@ internal sealed class ConsulConnection(ConsulOptions options, CacheTiming timing
             {
                 Client.Options = pending.Options;
                 _pendingToken = null;
-                _rejectionsLoggedAt.Clear();
+                _rejections.Clear();
                 ConsulLog.NewTokenInUse(Log);
             }
             else if (pending.ShouldLog(error))

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using HaAgent.Dcs.Caching;
 using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Transport;
+using HaAgent.Platform.Threading;
 
 namespace HaAgent.Dcs.Consul.Keys;
 
@@ -27,7 +28,11 @@ internal sealed class ConsulWatch(ConsulConnection connection, ConsulKeyStore ke
     }
 
     /// <summary>Ends the current blocking query, so that the keys are read again.</summary>
-    public void Interrupt() => _ = Interlocked.Exchange(ref _interruptSource, new()).CancelOnCurrentContextAsync();
+    public void Interrupt() =>
+        _ = Interlocked
+            .Exchange(ref _interruptSource, new())
+            .CancelOnCurrentContextAsync()
+            .Observe("interrupting a blocking query", connection.Log);
 
     /// <summary>Reads the keys, and follows their changes until the next consistent read is due.</summary>
     /// <returns>The error if a request has failed; otherwise null.</returns>

@@ -41,11 +41,4 @@ internal static partial class ServiceLog
         Message = "Consul's catalog does not list the service {Service} as it was registered. Check the log of the Consul agent, and that consul.token may read all nodes"
     )]
     public static partial void NotInCatalog(ILogger log, string service);
-
-    [LoggerMessage(
-        EventId = 3766,
-        Level = LogLevel.Error,
-        Message = "The update of the Consul service failed because of an internal error"
-    )]
-    public static partial void UpdateCrashed(ILogger log, Exception exception);
 }

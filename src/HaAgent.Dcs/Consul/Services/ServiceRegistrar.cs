@@ -3,6 +3,7 @@ using HaAgent.Dcs.Consul.Client;
 using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Threading;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Dcs.Consul.Services;
@@ -28,13 +29,12 @@ internal sealed class ServiceRegistrar : IServiceRegistry
     private readonly TimeProvider _clock;
     private readonly ILogger _log;
     private readonly Task _worker;
+    private readonly RepeatFilter _repeats = new();
 
     // Only the background task changes these fields.
     private Goal _goal = Goal.Disabled;
     private ServiceUpdater? _updater;
     private Instant _dueAt;
-    private string? _reportedFailure;
-    private bool _hasReportedCatalog;
 
     /// <param name="client">Supplies the current settings. The caller disposes it after this object.</param>
     /// <param name="describe">
@@ -48,7 +48,7 @@ internal sealed class ServiceRegistrar : IServiceRegistry
         _log = log;
         _abort = new CancellationTokenSource(Timeout.InfiniteTimeSpan, clock);
         _api = new ServiceApi(client, _abort.Token);
-        _worker = Task.Run(RunAsync);
+        _worker = Task.Run(RunAsync).Observe("registering the Consul service", log);
     }
 
     private Instant Now => Instant.Now(_clock);
@@ -115,8 +115,8 @@ internal sealed class ServiceRegistrar : IServiceRegistry
         }
         catch (Exception e) when (!_abort.IsCancellationRequested)
         {
-            // The exception is logged. A bug here must not leave the DNS records frozen.
-            ServiceLog.UpdateCrashed(_log, e);
+            // A bug here must not leave the DNS records frozen.
+            BackgroundTask.Report(e, "updating the Consul service", _log);
             _dueAt = Now + VerifyInterval;
         }
     }
@@ -132,9 +132,8 @@ internal sealed class ServiceRegistrar : IServiceRegistry
         var hasSucceeded = await _updater.UpdateAsync(() => ReadGoal().Goal == _goal);
         Report(hasSucceeded);
         _dueAt = Now + (hasSucceeded && _updater.IsSettled ? VerifyInterval : RetryInterval);
-        if (_updater.IsMissingFromCatalog && !_hasReportedCatalog)
+        if (_updater.IsMissingFromCatalog && _repeats.IsFirst("not in the catalog"))
         {
-            _hasReportedCatalog = true;
             ServiceLog.NotInCatalog(_log, ServiceDefinition.GetId(_client.Options));
         }
 
@@ -174,15 +173,13 @@ internal sealed class ServiceRegistrar : IServiceRegistry
         var id = ServiceDefinition.GetId(_client.Options);
         if (!hasSucceeded)
         {
-            var level = _api.LastFailure == _reportedFailure ? LogLevel.Debug : LogLevel.Warning;
+            var level = _repeats.GetLevel(LogLevel.Warning, "update", _api.LastFailure);
             ServiceLog.UpdateFailed(_log, level, id, _api.LastFailure);
         }
-        else if (_reportedFailure is not null && _goal.Json is not null)
+        else if (_repeats.Forget("update") && _goal.Json is not null)
         {
             ServiceLog.Recovered(_log, id);
         }
-
-        _reportedFailure = hasSucceeded ? null : _api.LastFailure;
     }
 
     /// <summary>Everything whose change requires a new registration.</summary>

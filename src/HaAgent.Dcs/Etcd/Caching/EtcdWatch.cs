@@ -5,6 +5,7 @@ using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Threading;
 
 namespace HaAgent.Dcs.Etcd.Caching;
 
@@ -79,9 +80,7 @@ internal sealed class EtcdWatch(EtcdConnection connection, KeyCacheRefresher ref
             if (isCanceled)
             {
                 DcsLog.WatchAbandoned(connection.Log, refresher.Keys.Prefix, endpoint.ToString(), session.Phase);
-
-                // Observe any later exception of the abandoned session, so that it is not reported as unobserved.
-                _ = EtcdWatchSession.WaitIgnoringErrorsAsync(running);
+                _ = running.Observe("ending an abandoned watch", connection.Log);
                 cancellationToken.ThrowIfCancellationRequested();
                 return GrpcStatus.TimedOut($"the watch did not stop when canceled ({session.Phase})");
             }

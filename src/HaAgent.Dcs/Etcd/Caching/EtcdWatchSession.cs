@@ -226,5 +226,5 @@ internal sealed class EtcdWatchSession(
         connection.RunAuthenticatedAsync(refresher.RefreshAsync, attempt);
 
     /// <summary>Waits for a task to complete, and ignores its exception or cancellation.</summary>
-    public static async Task WaitIgnoringErrorsAsync(Task task) => await task.IgnoreErrors();
+    private static async Task WaitIgnoringErrorsAsync(Task task) => await task.IgnoreErrors();
 }

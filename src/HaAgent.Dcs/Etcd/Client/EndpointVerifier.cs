@@ -5,6 +5,7 @@ using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Threading;
 using Mvccpb;
 
 namespace HaAgent.Dcs.Etcd.Client;
@@ -120,7 +121,8 @@ internal sealed class EndpointVerifier(EtcdConnection connection, DcsMark record
 
         if (_hasSeenCluster && _comparing.IsCompleted)
         {
-            _comparing = CompareDueAsync(inUse, others, cancellationToken);
+            _comparing = CompareDueAsync(inUse, others, cancellationToken)
+                .Observe("comparing the addresses of etcd", connection.Log);
         }
     }
 
@@ -130,18 +132,9 @@ internal sealed class EndpointVerifier(EtcdConnection connection, DcsMark record
         CancellationToken cancellationToken
     )
     {
-        try
-        {
-            await connection.Replacement.ReturnToReplacedEtcdAsync(inUse);
-            var due = others.Where(other =>
-                !connection.Replacement.IsLeaving && connection.Now >= other.NextComparisonAt
-            );
-            await Task.WhenAll(due.Select(other => CompareAsync(inUse, other, cancellationToken)));
-        }
-        catch (Exception e)
-        {
-            connection.Notices.LogFailure("Comparing the addresses of etcd", e);
-        }
+        await connection.Replacement.ReturnToReplacedEtcdAsync(inUse);
+        var due = others.Where(other => !connection.Replacement.IsLeaving && connection.Now >= other.NextComparisonAt);
+        await Task.WhenAll(due.Select(other => CompareAsync(inUse, other, cancellationToken)));
     }
 
     /// <remarks>The search outlasts the attempt, which may have too little time left to reach any address.</remarks>
@@ -152,7 +145,8 @@ internal sealed class EndpointVerifier(EtcdConnection connection, DcsMark record
             if (connection.Now >= _nextSearchAt)
             {
                 _nextSearchAt = connection.Now + RetryInterval;
-                _searching = SearchAsync(attempt.Endpoint.Address, DiffersFromRecord(read));
+                _searching = SearchAsync(attempt.Endpoint.Address, DiffersFromRecord(read))
+                    .Observe("searching for another etcd cluster", connection.Log);
             }
         }
 
@@ -186,20 +180,13 @@ internal sealed class EndpointVerifier(EtcdConnection connection, DcsMark record
     {
         var comparison = new EtcdComparison(connection, new(connection.Now + Timeout, CancellationToken.None));
 
-        try
-        {
-            // Only an etcd with one member can exist by accident: Debian's package starts one on every host.
-            var mayBeStray = differsFromRecord && !await comparison.HasSeveralMembersAsync(reference);
-            var addresses = await comparison.CompareAllAsync(reference, Endpoints.Select(endpoint => endpoint.Address));
-            _search = new SearchResult(
-                EtcdComparison.ListSeparate(reference, addresses),
-                mayBeStray ? addresses[EtcdRelation.Unknown].FirstOrDefault() : null
-            );
-        }
-        catch (Exception e)
-        {
-            connection.Notices.LogFailure("Searching for another etcd cluster", e);
-        }
+        // Only an etcd with one member can exist by accident: Debian's package starts one on every host.
+        var mayBeStray = differsFromRecord && !await comparison.HasSeveralMembersAsync(reference);
+        var addresses = await comparison.CompareAllAsync(reference, Endpoints.Select(endpoint => endpoint.Address));
+        _search = new SearchResult(
+            EtcdComparison.ListSeparate(reference, addresses),
+            mayBeStray ? addresses[EtcdRelation.Unknown].FirstOrDefault() : null
+        );
     }
 
     private async Task CompareAsync(EtcdEndpoint inUse, EtcdEndpoint other, CancellationToken cancellationToken)

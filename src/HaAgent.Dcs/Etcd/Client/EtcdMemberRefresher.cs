@@ -13,9 +13,9 @@ internal sealed class EtcdMemberRefresher(EtcdConnection connection)
     /// </summary>
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(9);
 
+    private readonly RepeatFilter _memberLists = new();
     private Instant _nextRefreshAt = Instant.Zero;
     private bool _isVersionChecked;
-    private string _loggedMembers = "";
 
     /// <summary>
     /// Refreshes the member list if a refresh is due: at startup, after each <see cref="RefreshInterval"/>,
@@ -68,9 +68,8 @@ internal sealed class EtcdMemberRefresher(EtcdConnection connection)
         connection.Endpoints.UpdateFromMemberList(attempt.Endpoint, otherMemberUrls, memberCount);
         var addresses = otherMemberUrls.Append(attempt.Endpoint.Address).Select(url => url.Authority);
         var members = string.Join(", ", addresses.Order(StringComparer.Ordinal));
-        if (members != _loggedMembers)
+        if (_memberLists.IsNew(members))
         {
-            _loggedMembers = members;
             DcsLog.MembersDiscovered(connection.Log, members);
         }
     }

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
@@ -31,7 +30,7 @@ internal sealed partial class ApiConnection(
     private static readonly TimeSpan MinRequestTimeout = TimeSpan.FromSeconds(1);
 
     private readonly HttpClient _http = CreateClient(options.Access);
-    private readonly ConcurrentDictionary<string, Instant> _rejectionsLoggedAt = new();
+    private readonly RepeatFilter _rejections = new(OutageReporter.ReminderInterval, clock);
 
     /// <summary>The API servers that have not failed, for <c>bypass_api_service</c>. The first one is in use.</summary>
     private volatile Uri[] _servers = [];
@@ -179,9 +178,8 @@ internal sealed partial class ApiConnection(
     public void ReportRejection(ApiException error)
     {
         LastError = error;
-        if (!_rejectionsLoggedAt.TryGetValue(error.Message, out var at) || Now - at >= OutageReporter.ReminderInterval)
+        if (_rejections.IsFirst(error.Message))
         {
-            _rejectionsLoggedAt[error.Message] = Now;
             LogRejection(Log, error.Message);
         }
     }

@@ -4,6 +4,7 @@ using HaAgent.Dcs.Records;
 using HaAgent.Dcs.Transport;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Threading;
 
 namespace HaAgent.Dcs.Kubernetes.Membership;
 
@@ -44,8 +45,9 @@ internal sealed class PodPublisher(ObjectStore store, Action<LeaseId> onWriting)
         if (_labeling.IsCompleted && store.Current.IsLoaded)
         {
             _labeling = UpdateLabelsAsync(
-                new(store.Connection.Now + store.Connection.RequestTimeout, CancellationToken.None)
-            );
+                    new(store.Connection.Now + store.Connection.RequestTimeout, CancellationToken.None)
+                )
+                .Observe("updating the labels of the Pods", store.Connection.Log);
         }
     }
 
@@ -54,15 +56,8 @@ internal sealed class PodPublisher(ObjectStore store, Action<LeaseId> onWriting)
 
     private async Task UpdateLabelsAsync(DcsCall call)
     {
-        try
-        {
-            await RenewAsync(call);
-            await store.TransactAsync(basis => RemoveStaleLeaderLabelsAsync(basis, call), call);
-        }
-        catch (Exception e)
-        {
-            store.Connection.Notices.LogFailure("Updating the labels of the Pods", e);
-        }
+        await RenewAsync(call);
+        await store.TransactAsync(basis => RemoveStaleLeaderLabelsAsync(basis, call), call);
     }
 
     /// <summary>

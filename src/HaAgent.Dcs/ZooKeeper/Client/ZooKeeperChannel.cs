@@ -1,6 +1,7 @@
 using HaAgent.Dcs.ZooKeeper.Protocol;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Threading;
 
 namespace HaAgent.Dcs.ZooKeeper.Client;
 
@@ -49,7 +50,9 @@ internal sealed class ZooKeeperChannel(Uri server, Stream stream, TimeProvider c
             .Add(password)
             .Add(AcceptsReadOnlyServer);
         var exchange = ExchangeAsync(request);
-        _ = ReceiveAsync(); // It ends by closing the channel, which passes its failure to the pending requests.
+
+        // The task ends by closing the channel, which passes its failure to the pending requests.
+        _ = ReceiveAsync().Observe("reading from ZooKeeper");
         var response = await exchange;
         response.ReadInt32(); // protocol version
         Session = new(

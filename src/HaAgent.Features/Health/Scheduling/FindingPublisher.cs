@@ -1,5 +1,6 @@
 using HaAgent.Hosting.Rest.PeerClient;
 using HaAgent.Model.Findings;
+using HaAgent.Platform.Threading;
 using HaAgent.Runtime.Status;
 
 namespace HaAgent.Features.Health.Scheduling;
@@ -52,7 +53,8 @@ internal sealed partial class FindingPublisher(
             }
             catch (Exception e)
             {
-                LogInternalError(_logger, e); // An exception would stop the host, and with it PostgreSQL.
+                // An exception would stop the host, and with it PostgreSQL.
+                BackgroundTask.Report(e, "running the checks", _logger);
             }
         }
     }
@@ -121,7 +123,4 @@ internal sealed partial class FindingPublisher(
 
     [LoggerMessage(EventId = 7700, Level = LogLevel.Warning, Message = "Finding {Finding}. {Advice}")]
     private static partial void LogFinding(ILogger logger, Finding finding, string? advice);
-
-    [LoggerMessage(EventId = 7701, Level = LogLevel.Error, Message = "The findings could not be published")]
-    private static partial void LogInternalError(ILogger logger, Exception exception);
 }

@@ -3,6 +3,7 @@ using HaAgent.Hosting.Events;
 using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Options;
 using HaAgent.Model.Cluster;
+using HaAgent.Platform.Threading;
 using HaAgent.Runtime.Status;
 
 namespace HaAgent.Features.Routing.HaProxy;
@@ -42,7 +43,7 @@ internal sealed class HaProxyRouter(
             _stop?.Cancel();
             _stop?.Dispose();
             _stop = new CancellationTokenSource();
-            _run = RunAfterAsync(_run, options, rest, _stop.Token);
+            _run = RunAfterAsync(_run, options, rest, _stop.Token).Observe("updating HAProxy", log);
         }
     }
 

@@ -1,6 +1,7 @@
 using HaAgent.Configuration.Local;
 using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Options;
+using HaAgent.Platform.Threading;
 using HaAgent.Postgres;
 using HaAgent.Runtime.Status;
 
@@ -47,7 +48,7 @@ internal sealed class KubernetesServiceFeature : IAgentFeature
             else if (_wasPrimary && status.Cluster?.Leader is { } leader && leader.Name != status.Name)
             {
                 _wasPrimary = false;
-                _ = Task.Run(DisconnectClientsAsync);
+                _ = Task.Run(DisconnectClientsAsync).Observe("disconnecting the clients of a former primary");
             }
         }
 

@@ -1,6 +1,7 @@
 using System.Security.Authentication;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Threading;
 using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Postgres.Connections.Sql;
 using Npgsql;
@@ -152,7 +153,7 @@ internal sealed class ConsoleConnection(SqlAddress address, UserCredentials user
         }
         catch (OperationCanceledException)
         {
-            _ = CloseWhenOpenAsync(login);
+            _ = CloseWhenOpenAsync(login).Observe("closing a connection to PgBouncer");
             throw;
         }
     }

@@ -10,6 +10,7 @@ using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Platform.Linux;
 using HaAgent.Platform.Network;
+using HaAgent.Platform.Threading;
 using HaAgent.Runtime.Status;
 
 namespace HaAgent.Features.Routing.PgBouncer;
@@ -57,6 +58,8 @@ internal static class FollowLeaderCommand
             HostLog.Notice(logger, notice);
         }
 
+        BackgroundTask.ProcessLogger = logger;
+
         // A changed password or certificate is applied without the other changes of the configuration file.
         using var credentials = CredentialFiles.Shared.Watch(Clock, logger, () =>
             reloads.Writer.TryWrite(current => FollowerOptions.Read(current.Local.WithCurrentSecrets()))
@@ -71,11 +74,10 @@ internal static class FollowLeaderCommand
             await using var service = new PgBouncerService(context);
             service.Apply(options.PgBouncer);
             systemd.SendReady();
-            _ = context.RunInBackground(() => WarnIfNoLeaderAsync(context, options));
+            _ = Task.Run(() => WarnIfNoLeaderAsync(context, options)).Observe("waiting for a leader", logger);
             using var stopping = new CancellationTokenSource();
-            var probing = context.RunInBackground(() =>
-                new LeaderHostProber(context, DcsTiming.Ttl).RunAsync(stopping.Token)
-            );
+            var probing = Task.Run(() => new LeaderHostProber(context, DcsTiming.Ttl).RunAsync(stopping.Token))
+                .Observe("probing the host of the leader", logger);
 
             // The service works in the background. This loop only applies the reloads, until the process is stopped.
             await foreach (var reload in reloads.Reader.ReadAllAsync())

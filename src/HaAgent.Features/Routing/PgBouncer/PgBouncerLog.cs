@@ -79,9 +79,6 @@ internal static partial class PgBouncerLog
     )]
     public static partial void NotResumed(ILogger logger, string problem);
 
-    [LoggerMessage(EventId = 7030, Level = LogLevel.Error, Message = "Internal error in the handling of PgBouncer")]
-    public static partial void Failed(ILogger logger, Exception exception);
-
     [LoggerMessage(
         EventId = 7040,
         Level = LogLevel.Information,

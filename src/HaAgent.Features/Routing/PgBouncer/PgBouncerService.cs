@@ -5,6 +5,7 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Diagnosis;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Threading;
 using HaAgent.Runtime.Ports;
 using HaAgent.Runtime.Status;
 
@@ -77,7 +78,7 @@ internal sealed class PgBouncerService : IConnectionPoolers, IReloadable, IAsync
             {
                 _context.Dcs.Changed += OnDcsChanged;
                 _context.Statuses.Published += OnPublished;
-                _probing = _context.RunInBackground(ProbeUntilExitAsync);
+                _probing = Task.Run(ProbeUntilExitAsync).Observe("probing PgBouncer", _context.Logger);
             }
         }
 
@@ -85,7 +86,8 @@ internal sealed class PgBouncerService : IConnectionPoolers, IReloadable, IAsync
         if (options is not null && _context.IsFollower)
         {
             var stopping = _stopping.Token;
-            _ = _context.RunInBackground(() => LogFindingsAsync(options, stopping));
+            _ = Task.Run(() => LogFindingsAsync(options, stopping), stopping)
+                .Observe("checking PgBouncer", _context.Logger);
         }
 
         ObservePause();
@@ -112,9 +114,11 @@ internal sealed class PgBouncerService : IConnectionPoolers, IReloadable, IAsync
 
         // An internal error counts as no obstacle, so that it cannot keep the primary from stopping.
         var pauser = new PoolerPauser(_context, options, status, _resumer);
-        var pausing = _context.EvaluateInBackground(() => pauser.PauseAsync(isAgentExiting, cancellationToken));
-        _pausing = pausing;
-        return await pausing.WaitAsync(cancellationToken);
+        var pausing = Task.Run(() => pauser.PauseAsync(isAgentExiting, cancellationToken), CancellationToken.None);
+        var observed = pausing.Observe("pausing PgBouncer", _context.Logger);
+        _pausing = observed;
+        await observed.WaitAsync(cancellationToken);
+        return pausing.IsCompletedSuccessfully ? await pausing : default;
     }
 
     /// <inheritdoc cref="PauseRehearsal.RunAsync"/>
@@ -190,11 +194,7 @@ internal sealed class PgBouncerService : IConnectionPoolers, IReloadable, IAsync
     {
         if (_options is { } options && _context.IsReady)
         {
-            _ = _context.RunInBackground(() =>
-            {
-                _resumer.Observe(options);
-                return Task.CompletedTask;
-            });
+            _ = Task.Run(() => _resumer.Observe(options)).Observe("looking for a paused PgBouncer", _context.Logger);
         }
     }
 
@@ -225,10 +225,12 @@ internal sealed class PgBouncerService : IConnectionPoolers, IReloadable, IAsync
                 repointer = await MatchOptionsAsync(repointer);
                 var current = repointer;
 
-                // The call logs an exception, which would otherwise end the probes for good.
-                await _context.RunInBackground(async () =>
-                    Publish(current is null ? null : await current.UpdateAsync(stopping))
-                );
+                // An exception would otherwise end the probes for good.
+                await Task.Run(
+                        async () => Publish(current is null ? null : await current.UpdateAsync(stopping)),
+                        CancellationToken.None
+                    )
+                    .Observe("updating PgBouncer", _context.Logger);
                 LocalProblem = current?.Problem;
                 probe.SetResult();
                 await WaitForNextProbeAsync(repointer, stopping);

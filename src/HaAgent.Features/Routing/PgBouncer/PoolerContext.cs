@@ -65,35 +65,6 @@ internal sealed record PoolerContext(IDcs Dcs, StatusCache Statuses, TimeProvide
     public PgBouncerConsole CreateConsole(SqlAddress address, PgBouncerOptions options) =>
         new(address, options.User, Clock);
 
-    /// <summary>Runs work on the thread pool. An exception is logged, so that it cannot affect the database.</summary>
-    public Task RunInBackground(Func<Task> work) =>
-        EvaluateInBackground(async () =>
-        {
-            await work();
-            return true;
-        });
-
-    /// <summary>
-    /// Like <see cref="RunInBackground"/>, but returns the result, or the default value after an exception.
-    /// </summary>
-    public Task<T?> EvaluateInBackground<T>(Func<Task<T>> work) =>
-        Task.Run<T?>(async () =>
-        {
-            try
-            {
-                return await work();
-            }
-            catch (OperationCanceledException)
-            {
-                return default; // The process is exiting.
-            }
-            catch (Exception e)
-            {
-                PgBouncerLog.Failed(Logger, e);
-                return default;
-            }
-        });
-
     private static PoolerTarget? ToTarget(Member? member) =>
         member is not null && SqlAddress.FromConnUrl(member.ConnUrl) is { } server ? new(member.Name, server) : null;
 }

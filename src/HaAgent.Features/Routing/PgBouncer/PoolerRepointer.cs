@@ -24,13 +24,13 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
 
     /// <summary>The databases that a reload has moved. Any other has a fixed server.</summary>
     private readonly HashSet<string> _following = [];
+    private readonly RepeatFilter _problems = new();
     private Instant _mayReloadAt;
     private bool _hasFileChanged;
     private bool _mayUseFormerLeader;
     private bool _hasRestoredSettings;
     private TakeoverStage _takeover;
     private PoolerTarget? _applied;
-    private string? _loggedProblem;
 
     /// <summary>What remains to be done after an early takeover.</summary>
     private enum TakeoverStage
@@ -278,15 +278,13 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
 
     private void Report(string? problem)
     {
-        if (problem is not null && problem != _loggedProblem)
-        {
-            PgBouncerLog.Problem(context.Logger, problem);
-        }
-        else if (problem is null && _loggedProblem is not null)
+        if (problem is null && _problems.Forget())
         {
             PgBouncerLog.Recovered(context.Logger, address);
         }
-
-        _loggedProblem = problem;
+        else if (_problems.IsNew(problem))
+        {
+            PgBouncerLog.Problem(context.Logger, problem);
+        }
     }
 }

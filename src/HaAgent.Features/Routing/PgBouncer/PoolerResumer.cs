@@ -1,6 +1,7 @@
 using HaAgent.Hosting.AgentProcess;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Threading;
 using HaAgent.Postgres.Connections.Sql;
 
 namespace HaAgent.Features.Routing.PgBouncer;
@@ -73,7 +74,9 @@ internal sealed class PoolerResumer(PoolerContext context, CancellationToken sto
 
     private Task Finish(Attempt attempt) =>
         Task.WhenAll(
-            attempt.Pause.Poolers.Select(pooler => context.RunInBackground(() => FinishAsync(attempt, pooler)))
+            attempt.Pause.Poolers.Select(pooler =>
+                Task.Run(() => FinishAsync(attempt, pooler)).Observe("resuming PgBouncer", context.Logger)
+            )
         );
 
     /// <summary>Waits until one pooler may be resumed, resumes it, and removes it from the key.</summary>
@@ -124,7 +127,8 @@ internal sealed class PoolerResumer(PoolerContext context, CancellationToken sto
         // Retry in a separate task, so that an exiting agent does not wait for an unreachable pooler.
         if (problem is not null || !await TryRemoveAsync(attempt, pooler))
         {
-            _ = context.RunInBackground(() => RetryAsync(attempt, pooler, address, isResumed: problem is null));
+            _ = Task.Run(() => RetryAsync(attempt, pooler, address, isResumed: problem is null))
+                .Observe("resuming PgBouncer", context.Logger);
         }
     }
 

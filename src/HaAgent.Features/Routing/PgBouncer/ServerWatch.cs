@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Threading;
 using HaAgent.Postgres.Connections.Sql;
 
 namespace HaAgent.Features.Routing.PgBouncer;
@@ -36,7 +37,7 @@ internal sealed class ServerWatch : IAsyncDisposable
         Server = server;
         _context = context;
         _onChange = onChange;
-        _watching = context.RunInBackground(WatchAsync);
+        _watching = Task.Run(WatchAsync).Observe("watching the server of PgBouncer", context.Logger);
     }
 
     public SqlAddress Server { get; }

@@ -4,6 +4,7 @@ using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 using HaAgent.Platform.Http;
+using HaAgent.Platform.Threading;
 
 namespace HaAgent.Features.Web.Monitoring;
 
@@ -50,7 +51,7 @@ internal sealed class MemberPoller(Member member, MemberClient client, TimeProvi
         if (_poll.IsCompleted)
         {
             await _poll; // Reports a bug in the previous poll.
-            _poll = PollAsync(current);
+            _poll = PollAsync(current).Observe("polling a member for the web page");
         }
 
         var maxDelay = hasRecentReport ? MaxSnapshotDelay : Timeout.InfiniteTimeSpan;

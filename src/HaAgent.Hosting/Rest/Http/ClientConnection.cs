@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Threading;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -157,7 +158,8 @@ internal sealed class ClientConnection : ConnectionContext
     /// <summary>Closes the socket now. May be called from any thread, and more than once.</summary>
     public override void Abort()
     {
-        _ = _aborted.CancelAsync(); // The caller may hold a lock that the callbacks of Kestrel need.
+        // The caller may hold a lock that the callbacks of Kestrel need.
+        _ = _aborted.CancelAsync().Observe("aborting a REST connection");
         _table.RecordClosed(_entry);
         _socket.Dispose();
     }

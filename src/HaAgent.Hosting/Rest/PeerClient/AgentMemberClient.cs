@@ -1,10 +1,10 @@
-using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Tls;
 using HaAgent.Hosting.Rest.AccessControl;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using HaAgent.Platform.Http;
 
 namespace HaAgent.Hosting.Rest.PeerClient;
@@ -20,7 +20,7 @@ internal sealed class AgentMemberClient : MemberClient
 
     private readonly TimeProvider _clock;
     private readonly ILogger _logger;
-    private readonly ConcurrentDictionary<string, bool> _reportedPlainHttpAddresses = new();
+    private readonly RepeatFilter _reportedPlainHttpAddresses = new();
     private volatile CtlOptions _settings;
     private bool _verifiesServers;
 
@@ -102,7 +102,7 @@ internal sealed class AgentMemberClient : MemberClient
             return settings.Authentication;
         }
 
-        if (_reportedPlainHttpAddresses.TryAdd(url.Authority, true))
+        if (_reportedPlainHttpAddresses.IsFirst(url.Authority))
         {
             PeersLog.PasswordWithheld(_logger, url.Authority);
         }

@@ -9,6 +9,7 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Values;
 using HaAgent.Platform.Http;
+using HaAgent.Platform.Threading;
 using HaAgent.Runtime.Ports;
 
 namespace HaAgent.Hosting.Rest.PeerClient;
@@ -150,8 +151,7 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     {
         foreach (var peer in peers)
         {
-            // The task is not awaited, because it handles its own errors.
-            _ = WarmUpConnectionAsync(peer);
+            _ = WarmUpConnectionAsync(peer).Observe("connecting to another member", _logger);
         }
     }
 

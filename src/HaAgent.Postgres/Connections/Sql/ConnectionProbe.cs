@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using HaAgent.Model.Values;
 using HaAgent.Platform.Processes;
+using HaAgent.Platform.Threading;
 using HaAgent.Postgres.Server.Control;
 using Npgsql;
 
@@ -63,7 +64,7 @@ internal sealed class ConnectionProbe(PostgresConnections connections, TimeProvi
     {
         _cancellation.Cancel();
         _cancellation.Dispose();
-        _ = CloseAsync();
+        _ = CloseAsync().Observe("closing a connection");
     }
 
     private async Task CloseAsync()

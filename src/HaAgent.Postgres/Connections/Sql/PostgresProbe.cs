@@ -3,6 +3,7 @@ using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Platform.Logins;
 using HaAgent.Platform.Processes;
+using HaAgent.Platform.Threading;
 using HaAgent.Postgres.Server.Control;
 using Npgsql;
 
@@ -241,17 +242,18 @@ internal sealed class PostgresProbe(
         /// </remarks>
         public void CloseInBackground(Task pending) =>
             _ = Task.Run(async () =>
-            {
-                try
                 {
-                    await using (source)
+                    try
                     {
-                        await pending;
-                        await (await Login).DisposeAsync();
+                        await using (source)
+                        {
+                            await pending;
+                            await (await Login).DisposeAsync();
+                        }
                     }
-                }
-                catch (Exception e)
-                    when (e is NpgsqlException or IOException or InvalidOperationException or SocketException) { }
-            });
+                    catch (Exception e)
+                        when (e is NpgsqlException or IOException or InvalidOperationException or SocketException) { }
+                })
+                .Observe("closing a connection");
     }
 }

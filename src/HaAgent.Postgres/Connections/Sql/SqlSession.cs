@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using HaAgent.Model.Values;
 using HaAgent.Platform.Logins;
 using HaAgent.Platform.Processes;
+using HaAgent.Platform.Threading;
 using Npgsql;
 
 namespace HaAgent.Postgres.Connections.Sql;
@@ -160,7 +161,7 @@ internal sealed class SqlSession : IAsyncDisposable
         _deadline.Dispose();
         if (_abandonedCall is not null)
         {
-            _ = CloseAfterAsync(_abandonedCall);
+            _ = CloseAfterAsync(_abandonedCall).Observe("closing a connection");
             return;
         }
 

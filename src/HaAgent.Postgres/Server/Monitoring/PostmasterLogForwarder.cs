@@ -36,7 +36,7 @@ public sealed class PostmasterLogForwarder : IDisposable
     private readonly LogSpool _spool;
     private readonly Thread _copier;
     private readonly Mailbox<bool> _changes = new(capacity: 1);
-    private volatile string? _lastProblem;
+    private readonly RepeatFilter _problems = new();
 
     private PostmasterLogForwarder(string path, int destination, ILogger log)
     {
@@ -164,9 +164,8 @@ public sealed class PostmasterLogForwarder : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            if (e.Message != _lastProblem)
+            if (_problems.IsNew(e.Message))
             {
-                _lastProblem = e.Message;
                 PgLog.PostmasterOutputFailed(_log, _path, e.Message);
             }
         }

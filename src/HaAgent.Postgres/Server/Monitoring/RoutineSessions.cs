@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using HaAgent.Platform.Threading;
 using HaAgent.Postgres.Connections.Sql;
 using Npgsql;
 
@@ -152,7 +153,7 @@ internal sealed class RoutineSessions(ServerClient context) : IDisposable
         {
             if (_idle.TryRemove(key, out var session))
             {
-                _ = session.DisposeAsync().AsTask();
+                _ = session.DisposeAsync().AsTask().Observe("closing a connection", context.Log);
             }
         }
     }

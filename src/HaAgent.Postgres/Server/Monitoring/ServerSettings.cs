@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Model.Values;
 using HaAgent.Platform.Processes;
+using HaAgent.Platform.Threading;
 using HaAgent.Postgres.Configuration.Files;
 using HaAgent.Postgres.Configuration.Parameters;
 using HaAgent.Postgres.Configuration.Settings;
@@ -15,14 +16,13 @@ namespace HaAgent.Postgres.Server.Monitoring;
 /// </summary>
 internal abstract class ServerSettings
 {
-    private readonly DeduplicatingLog _deduplicatingLog;
+    private readonly RepeatFilter _reported = new();
     private volatile PostgresEffectiveConfiguration _configuration;
 
     protected ServerSettings(PostgresOptions options, JsonObject dynamicConfig, TimeProvider clock, ILogger log)
     {
         Clock = clock;
         Log = log;
-        _deduplicatingLog = new(log);
         _configuration = PostgresEffectiveConfiguration.Build(options, dynamicConfig);
         _configuration.RefreshBinDirectory();
         LogConfigurationWarnings();
@@ -52,7 +52,7 @@ internal abstract class ServerSettings
             dynamicConfig,
             _configuration
         );
-        _deduplicatingLog.Reset();
+        _reported.Clear();
         LogConfigurationWarnings();
     }
 
@@ -84,14 +84,20 @@ internal abstract class ServerSettings
     /// <summary>Returns whether the data directory is a backup whose recovery has not begun.</summary>
     public bool HasBackupLabel() => DataDirectoryReader.IsBaseBackup(DataDirectory);
 
-    /// <inheritdoc cref="DeduplicatingLog.Warn"/>
-    public void Warn(string text) => _deduplicatingLog.Warn(text);
+    /// <summary>Logs a warning, unless the same text has been logged since the configuration last changed.</summary>
+    public void Warn(string text)
+    {
+        if (IsFirstReport(text))
+        {
+            PgLog.ConfigurationWarning(Log, text);
+        }
+    }
 
-    /// <inheritdoc cref="DeduplicatingLog.IsFirstReport"/>
-    public bool IsFirstReport(string text) => _deduplicatingLog.IsFirstReport(text);
+    /// <summary>Returns true only for the first call with this text since the configuration last changed.</summary>
+    public bool IsFirstReport(string text) => _reported.IsFirst(text);
 
-    /// <inheritdoc cref="DeduplicatingLog.Observe"/>
-    public void Observe(string activity, Task task) => _deduplicatingLog.Observe(activity, task);
+    /// <summary>Calls <see cref="BackgroundTask.Observe"/> with the server's log.</summary>
+    public void Observe(string activity, Task task) => _ = task.Observe(activity, Log);
 
     private void LogConfigurationWarnings()
     {

@@ -1,6 +1,7 @@
 using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Platform.FileSystem;
+using HaAgent.Platform.Threading;
 using HaAgent.Postgres.Configuration.Parameters;
 using HaAgent.Postgres.Server.Monitoring;
 
@@ -51,13 +52,13 @@ internal sealed class ArchiveBypass(ServerStorage context) : IDisposable
         _use = use;
         if (IsOptional && _watching.IsCompleted)
         {
-            _watching = RunInBackgroundAsync("watching restore_command", WatchAsync);
+            _watching = StartStep("watching restore_command", WatchAsync);
         }
 
         if (use == ArchiveUse.Measured && context.Now >= _nextMeasurementAt)
         {
             _nextMeasurementAt = context.Now + MeasurementInterval;
-            _ = RunInBackgroundAsync("measuring restore_command", MeasureAsync);
+            _ = StartStep("measuring restore_command", MeasureAsync);
         }
     }
 
@@ -183,7 +184,7 @@ internal sealed class ArchiveBypass(ServerStorage context) : IDisposable
         }
     }
 
-    private Task<StepResult> RunInBackgroundAsync(string activity, Func<CancellationToken, Task> work)
+    private Task StartStep(string activity, Func<CancellationToken, Task> work)
     {
         var stopping = _stopping.Token;
         var step = StepRunner.RunAsync(context, activity, logOnlyFailure: true, async () =>
@@ -191,8 +192,7 @@ internal sealed class ArchiveBypass(ServerStorage context) : IDisposable
             await Task.Run(() => work(stopping), stopping);
             return null;
         });
-        context.Observe(activity, step);
-        return step;
+        return step.Observe(activity, context.Log);
     }
 
     /// <summary>The result of a search for a free timeline ID that began at <paramref name="First"/>.</summary>

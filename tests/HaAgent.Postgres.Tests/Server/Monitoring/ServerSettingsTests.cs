@@ -18,7 +18,7 @@ public class ServerSettingsTests
             "the failure is logged",
             TestServer.WaitTimeout,
             () =>
-                a.Log.ToString().Contains("polling failed: InvalidOperationException: a bug", StringComparison.Ordinal),
+                a.Log.ToString().Contains("while polling: InvalidOperationException: a bug", StringComparison.Ordinal),
             TestServer.Cancellation
         );
     }
