@@ -25,7 +25,7 @@ internal sealed class OperationFeature : IAgentFeature
         services.AddHostedService<ArchiveGapRepair>();
         services.AddSingleton<IRestEndpoints, OperationEndpoints>();
         services.AddSingleton<RestartObstacle>(OperationRunner.FindRestartObstacle);
-        services.AddSingleton<BackupCheck>();
+        services.AddSingleton<SharedListing>().AddSingleton<BackupCheck>();
         services.AddSingleton(provider => new NodeCheck(
             "the backups",
             Question.Restore,

@@ -31,7 +31,7 @@ internal sealed class AgentChecks(
                 MayBlock = false,
             },
             new("the disks", Question.Writes, CheckSchedule.Periodic, context =>
-                Task.FromResult(disks.Run().Select(finding => finding.ForRole(context.IsLeader)))
+                Task.FromResult(disks.Run(context.Earlier).Select(finding => finding.ForRole(context.IsLeader)))
             ),
             new("the pre_promote script", Question.Failover, CheckSchedule.Rare, context =>
                 Task.FromResult(HostChecks.CheckPrePromote(context.Status.Settings))

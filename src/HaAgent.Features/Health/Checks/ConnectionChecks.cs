@@ -148,8 +148,10 @@ internal sealed class ConnectionChecks(CheckContext context, HttpPeerClient peer
 
         var server = new Upstream(member.Name, url);
         var isStandby = member.Role == PostgresRole.Replica;
-        var rewind = logins.TryRewindAsync(server, isStandby);
-        List<Finding> findings = await logins.TryReplicationAsync(server, isStandby) is { } error
+        var isUndecided = false;
+        var rewind = logins.TryRewindAsync(server, isStandby, () => isUndecided = true);
+        List<Finding> findings = await logins.TryReplicationAsync(server, isStandby, () => isUndecided = true)
+            is { } error
             ? [await ReportReplicationAsync(server, error.Text)]
             : [];
 
@@ -167,7 +169,10 @@ internal sealed class ConnectionChecks(CheckContext context, HttpPeerClient peer
             );
         }
 
-        return findings;
+        FindingKind[] rejections = [FindingCatalog.ReplicationLogin, FindingCatalog.RewindLogin];
+        return context.KeepEarlier(findings, old =>
+            isUndecided && old.Peer == member.Name.Value && rejections.Contains(old.Kind)
+        );
     }
 
     private async Task<Finding> ReportReplicationAsync(Upstream server, string error)
@@ -193,20 +198,25 @@ internal sealed class ConnectionChecks(CheckContext context, HttpPeerClient peer
             context.Options.Ctl is { Authentication: not null } ctl
             && !MemberTls.DoesAgentVerify(ctl)
             && member.TlsKey is { Length: > 0 };
-        if (!isPinned || !await peers.HasUnpinnedKeyAsync(member, Timeout))
+        var isOtherKey = isPinned ? await peers.HasUnpinnedKeyAsync(member, Timeout) : false;
+        var finding = FindingCatalog.PeerUnreachable.Warning(
+            $"the server at the address of {member.Name} has another TLS key than that member, so failsafe mode and the transfer of WAL cannot reach it",
+            member.ApiUrl,
+            "If that server is your proxy, put its CA into ctl.cacert, remove ctl.insecure, and reload this member.",
+            command: null
+        );
+        if (isOtherKey is not null)
         {
-            return [];
+            return isOtherKey.Value ? [finding] : [];
         }
 
-        return
-        [
-            FindingCatalog.PeerUnreachable.Warning(
-                $"the server at the address of {member.Name} has another TLS key than that member, so failsafe mode and the transfer of WAL cannot reach it",
-                member.ApiUrl,
-                "If that server is your proxy, put its CA into ctl.cacert, remove ctl.insecure, and reload this member.",
-                command: null
-            ),
-        ];
+        var gap = FindingCatalog.NotChecked.Unknown(
+            $"the TLS key of {member.Name} could not be checked",
+            "the request got no response",
+            "If this lasts, check the network and the load of that member.",
+            command: null
+        );
+        return [gap, .. context.Earlier.Where(old => old.Cause == finding.Cause)];
     }
 
     private IEnumerable<Finding> CheckScheme(Member member)

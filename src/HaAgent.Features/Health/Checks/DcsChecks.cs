@@ -19,6 +19,14 @@ internal static class DcsChecks
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(6);
 
+    /// <summary>The findings that a run decides even if it cannot survey the servers.</summary>
+    private static readonly FindingKind[] OfAvailability =
+    [
+        FindingCatalog.DcsConnection,
+        FindingCatalog.DcsNoQuorum,
+        FindingCatalog.DcsLatency,
+    ];
+
     public static async Task<CheckResult> RunAsync(CheckContext context, TimeProvider clock)
     {
         await using var dcs = context.Options.Dcs.OpenForOperator(clock);
@@ -29,6 +37,7 @@ internal static class DcsChecks
         var findings = new DcsFindings(dcs.Name, await survey).Find(clock.GetUtcNow());
         var voters = await (await placement).LocateAsync((await survey).Servers, Instant.Now(clock));
         var isAvailable = (await survey).Availability == DcsAvailability.Available;
+        findings = context.KeepEarlier([.. findings], old => !isAvailable && !OfAvailability.Contains(old.Kind));
         var readings = new MemberReadings
         {
             DcsVoters = isAvailable ? voters : null,

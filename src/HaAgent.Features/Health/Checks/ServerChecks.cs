@@ -81,6 +81,7 @@ internal sealed class ServerChecks(ServerClient postgres)
             NoFailover = context.Status.Settings.Tags.NoFailover,
             IsInStandbyCluster = context.Status.Settings.Standby is not null,
             Faults = context.Faults,
+            Earlier = context.Earlier,
             FailedWrites = _log.FailedWrites,
             Members = context.Status.LastCluster?.Members ?? [],
             IsSyncModeOn = context.Status.Settings.Sync.IsOn,

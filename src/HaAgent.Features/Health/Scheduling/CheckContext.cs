@@ -1,6 +1,7 @@
 using HaAgent.Hosting.Options;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
+using HaAgent.Model.Values;
 using HaAgent.Runtime.Status;
 
 namespace HaAgent.Features.Health.Scheduling;
@@ -18,6 +19,15 @@ internal sealed record CheckContext(NodeStatus Status, AgentOptions Options)
     /// <summary>The faults that the HA loop and the last runs of the frequent checks have found.</summary>
     public IReadOnlyList<Finding> Faults { get; init; } = [];
 
+    /// <summary>When this round of checks began. Its checks may share what has been read since.</summary>
+    public Instant StartedAt { get; init; }
+
+    /// <summary>
+    /// The findings of this check's last run, marked as unconfirmed. A check returns those that it could not examine
+    /// again, because a failure to look does not show that a problem has ended.
+    /// </summary>
+    public IEnumerable<Finding> Earlier { get; init; } = [];
+
     /// <summary>Whether an operator has asked for this run, as with <c>haagentctl doctor</c>.</summary>
     public bool IsRequested { get; init; }
 
@@ -28,4 +38,8 @@ internal sealed record CheckContext(NodeStatus Status, AgentOptions Options)
 
     /// <summary>Whether the last DCS snapshot names this member as the leader.</summary>
     public bool IsLeader => Status.LastCluster?.LeaderName == Status.Name;
+
+    /// <summary>Adds the selected <see cref="Earlier"/> findings, unless one of their kind was found again.</summary>
+    public List<Finding> KeepEarlier(List<Finding> found, Func<Finding, bool> isUnchecked) =>
+        [.. found, .. Earlier.Where(old => isUnchecked(old) && !found.Exists(finding => finding.Id == old.Id))];
 }

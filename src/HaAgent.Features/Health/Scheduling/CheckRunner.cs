@@ -63,6 +63,7 @@ internal sealed class CheckRunner(
         {
             ServingLeader = _leader.Current,
             KnownMembers = _knownMembers.Values,
+            StartedAt = Instant.Now(clock),
         };
         var findings = _checks.Where(check => !check.Schedule.IsRare).SelectMany(check => check.GetFindings(context));
         return context with { Faults = [.. findings.Concat(status.Findings).Where(finding => finding.IsFault)] };

@@ -90,7 +90,7 @@ internal static class ClusterCheck
         answers.Remember(isUsable ? survey : null, refreshes);
         if (!isUsable)
         {
-            return [];
+            return context.Earlier;
         }
 
         // Each member reports its own findings.

@@ -6,6 +6,8 @@ namespace HaAgent.Features.Health.Scheduling;
 /// <summary>Decides when one check is due, and keeps its last findings. Thread-safe.</summary>
 internal sealed class ScheduledCheck(NodeCheck check, TimeProvider clock)
 {
+    private const string Unconfirmed = "could not be checked again";
+
     /// <summary>
     /// How soon a new fault is checked again, so that a second run confirms it before it is reported.
     /// </summary>
@@ -96,17 +98,36 @@ internal sealed class ScheduledCheck(NodeCheck check, TimeProvider clock)
     private async Task RunAsync(CheckContext context)
     {
         var startedAt = Instant.Now(clock);
+        var known = _findings ?? [];
+        var earlier = known
+            .Where(finding => finding.Kind != FindingCatalog.NotChecked)
+            .Select(finding => MarkUnconfirmed(finding, context));
         var (result, error) = await _probe.RunAsync(async () =>
         {
             // A lazy sequence may block or throw, too.
-            var lazy = await check.RunAsync(context);
+            var lazy = await check.RunAsync(context with { Earlier = earlier });
             return lazy with { Findings = [.. lazy.Findings] };
         });
         var findings = result?.Findings.ToArray();
         _readings = result is null ? null : new(result.Readings, startedAt);
-        var known = (_findings ?? []).Select(finding => finding.Key).ToList();
-        _hasNewFault = findings?.Any(finding => finding.IsFault && !known.Contains(finding.Key)) == true;
-        _findings = findings ?? [ReportGap(context, "the check has failed or hangs").WithDetail(error)];
+        _hasNewFault = findings?.Any(finding => finding.IsFault && !known.Any(old => old.Key == finding.Key)) == true;
+        _findings = findings ?? [ReportGap(context, "the check has failed or hangs").WithDetail(error), .. earlier];
+    }
+
+    private static Finding MarkUnconfirmed(Finding finding, CheckContext context)
+    {
+        // The member may have been demoted since, and an advised query may name a process that has ended.
+        finding = finding.Question == Question.Writes ? finding.ForRole(context.IsLeader) : finding;
+        finding = context.Commands.IsQuery(finding.Command) ? finding with { Command = null } : finding;
+        if (finding.Evidence?.EndsWith(Unconfirmed, StringComparison.Ordinal) == true)
+        {
+            return finding;
+        }
+
+        return finding with
+        {
+            Evidence = finding.Evidence is null ? Unconfirmed : $"{finding.Evidence}; {Unconfirmed}",
+        };
     }
 
     private Finding ReportGap(CheckContext context, string evidence) =>

@@ -17,6 +17,9 @@ public sealed record CheckedMember(AdviceCommands Commands, PostgresEffectiveCon
     /// <summary>The current faults that the member's other checks have found.</summary>
     public IEnumerable<Finding> Faults { get; init; } = [];
 
+    /// <summary>The findings of the check's last run, which stay if it cannot examine them again.</summary>
+    public IEnumerable<Finding> Earlier { get; init; } = [];
+
     /// <inheritdoc cref="LogClassifier.FailedWrites"/>
     public FailedWrites? FailedWrites { get; init; }
 

@@ -40,7 +40,8 @@ public sealed class DiskChecks
     internal DiskChecks(ServerClient context) => _context = context;
 
     /// <summary>Returns the findings as they apply to a leader. May block on a disk.</summary>
-    public IEnumerable<Finding> Run()
+    /// <param name="earlier">The findings of the last run. Those of a file system that cannot be measured stay.</param>
+    public IEnumerable<Finding> Run(IEnumerable<Finding>? earlier = null)
     {
         var areas = FindAreas();
         return areas
@@ -48,10 +49,21 @@ public sealed class DiskChecks
             .SelectMany(area =>
                 Libc.statvfs(area.Path, out var disk) == 0
                     ? Judge(area.Path, disk, () => DescribeContents(area.Device, disk, areas))
-                    : []
+                    : ReportUnmeasured(area.Path, earlier ?? [])
             )
             .Concat(KeptCopy.FindAll(_context.DataDirectory).Select(DescribeKeptCopy))
             .Concat(CheckDirectory());
+    }
+
+    private static IEnumerable<Finding> ReportUnmeasured(string path, IEnumerable<Finding> earlier)
+    {
+        var subject = $"the file system of {path} ";
+        var gap = FindingCatalog.NotChecked.Unknown(
+            $"{subject}could not be measured",
+            "Look for I/O errors in the kernel's log.",
+            command: null
+        );
+        return earlier.Where(old => old.Cause.StartsWith(subject, StringComparison.Ordinal)).Append(gap);
     }
 
     private IEnumerable<Finding> CheckDirectory()

@@ -10,6 +10,7 @@ using Npgsql;
 namespace HaAgent.Features.Health.Server;
 
 /// <summary>Logs in to a server. Each <c>Try</c> method returns the error, or null without a fault.</summary>
+/// <remarks>They call <c>onUndecided</c> if the server has neither accepted nor rejected the credentials.</remarks>
 public sealed class LoginProbe
 {
     private const string MayExecute = "SELECT pg_catalog.has_function_privilege($1::text, 'EXECUTE')";
@@ -73,24 +74,25 @@ public sealed class LoginProbe
     }
 
     /// <summary>Opens a replication connection. Of the hosts of a remote cluster, one must accept it.</summary>
-    public async Task<ErrorMessage?> TryReplicationAsync(Upstream server, bool isStandby)
+    public async Task<ErrorMessage?> TryReplicationAsync(Upstream server, bool isStandby, Action? onUndecided = null)
     {
         var errors = await Task.WhenAll(
             WalSource
                 .GetUrls(server)
-                .Select(url => TryAsync(url, isStandby, _context.Connections.CreateReplicationSource, []))
+                .Select(url => TryAsync(url, isStandby, _context.Connections.CreateReplicationSource, [], onUndecided))
         );
         return errors.Any(error => error is null) ? null : errors.FirstOrDefault();
     }
 
     /// <summary>Logs in as the rewind user, and checks the privileges that pg_rewind needs.</summary>
-    public Task<ErrorMessage?> TryRewindAsync(Upstream server, bool isStandby)
+    public Task<ErrorMessage?> TryRewindAsync(Upstream server, bool isStandby, Action? onUndecided = null)
     {
         return TryAsync(
             server.ConnUrl,
             isStandby,
             address => _context.Connections.CreateRewindSource(address),
-            _context.Configuration.UsePgRewind ? PostgresQueries.FunctionsUsedByRewind : []
+            _context.Configuration.UsePgRewind ? PostgresQueries.FunctionsUsedByRewind : [],
+            onUndecided
         );
     }
 
@@ -98,7 +100,8 @@ public sealed class LoginProbe
         string url,
         bool isStandby,
         Func<UpstreamAddress, SessionSource> createSource,
-        string[] functions
+        string[] functions,
+        Action? onUndecided
     )
     {
         if (!UpstreamAddress.TryParse(url, out var address))
@@ -126,16 +129,22 @@ public sealed class LoginProbe
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException)
         {
-            return (e as PostgresException)?.SqlState switch
+            // The members may probe at the same time, and the server reports its limits itself.
+            var sqlState = (e as PostgresException)?.SqlState;
+            var isBusy =
+                sqlState
+                is PostgresErrorCodes.CannotConnectNow
+                    or PostgresErrorCodes.AdminShutdown
+                    or PostgresErrorCodes.TooManyConnections;
+            if (isBusy || sqlState is null)
             {
-                PostgresErrorCodes.CannotConnectNow or PostgresErrorCodes.AdminShutdown => null,
+                onUndecided?.Invoke();
+            }
 
-                // The members may probe at the same time, and the server reports its limits itself.
-                PostgresErrorCodes.TooManyConnections => null,
-                // A standby may have other pg_hba rules than it will have as the primary.
-                PostgresErrorCodes.InvalidAuthorizationSpecification when isStandby && DoRulesDependOnRole() => null,
-                _ => SqlErrors.Describe(e),
-            };
+            // A standby may have other pg_hba rules than it will have as the primary.
+            var mayPassAsPrimary =
+                sqlState == PostgresErrorCodes.InvalidAuthorizationSpecification && isStandby && DoRulesDependOnRole();
+            return isBusy || mayPassAsPrimary ? null : SqlErrors.Describe(e);
         }
     }
 

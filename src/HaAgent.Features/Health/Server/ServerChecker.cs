@@ -6,7 +6,7 @@ using Npgsql;
 
 namespace HaAgent.Features.Health.Server;
 
-/// <summary>Runs the <see cref="SqlCheck"/>s. Finds nothing while the server does not respond to its agent.</summary>
+/// <summary>Runs the <see cref="SqlCheck"/>s. Finds nothing new while the server does not respond.</summary>
 /// <remarks>A failure of the connection is thrown. Calls of the same method must not overlap.</remarks>
 public sealed class ServerChecker
 {
@@ -113,7 +113,7 @@ public sealed class ServerChecker
     {
         if (_context.Readings.Latest.InRecovery is not { } inRecovery)
         {
-            return [];
+            return _context.Readings.Latest.IsRunning ? member.Earlier : [];
         }
 
         // A new leader is judged as a replica until its promotion.
@@ -133,9 +133,15 @@ public sealed class ServerChecker
         }
 
         List<Finding> findings = [];
+        List<FindingKind> failed = [];
         foreach (var check in checks)
         {
-            findings.AddRange(await RunCheckAsync(session, check, member));
+            var found = await RunCheckAsync(session, check, member);
+            findings.AddRange(found);
+            if (Array.Exists(found, finding => finding.Kind == FindingCatalog.NotChecked))
+            {
+                failed.Add(check.Kind);
+            }
         }
 
         if (needsConversion)
@@ -143,7 +149,10 @@ public sealed class ServerChecker
             await session.ExecuteAsync("RESET client_encoding");
         }
 
-        return findings;
+        var kept = member.Earlier.Where(old =>
+            failed.Contains(old.Kind) && !findings.Exists(other => other.Cause == old.Cause)
+        );
+        return [.. findings, .. kept];
     }
 
     private static async Task<Finding[]> RunCheckAsync(SqlSession session, SqlCheck check, CheckedMember member)
@@ -163,7 +172,15 @@ public sealed class ServerChecker
                 "If this lasts, look for errors in the log.",
                 command: null
             );
-            return [gap with { Question = check.Kind.Question, Detail = e.MessageText }];
+            return
+            [
+                gap with
+                {
+                    Question = check.Kind.Question,
+                    Detail = e.MessageText,
+                },
+                .. member.Earlier.Where(old => old.Kind == check.Kind),
+            ];
         }
     }
 }

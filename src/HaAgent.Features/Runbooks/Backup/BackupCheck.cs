@@ -4,13 +4,12 @@ using HaAgent.Hosting.Settings;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Operations;
 using HaAgent.Model.Settings;
-using HaAgent.Postgres.Server.Monitoring;
 using HaAgent.Runtime.Status;
 
 namespace HaAgent.Features.Runbooks.Backup;
 
 /// <summary>Judges the last backup and the last restore test on the leader, and the access to them elsewhere.</summary>
-internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres, TimeProvider clock)
+internal sealed class BackupCheck(SettingsSource settings, SharedListing listing, TimeProvider clock)
 {
     /// <summary>A check must end within 7 s. The judgment of a large repository continues in the background.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
@@ -23,7 +22,7 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
     public async Task<CheckResult> RunAsync(CheckContext check)
     {
         var cluster = check.Status.LastCluster;
-        var tool = new BackupTool(postgres, check.Options.Local.Root) { Records = cluster?.Operations };
+        var tool = listing.CreateTool(check);
         if (cluster is null || !check.IsLeader)
         {
             _latest = null;
@@ -52,7 +51,10 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
         }
         catch (StepFailedException e)
         {
-            return Report([RepositoryFindings.DescribeUnreadable(e.Outcome)], ReportUnreadable(check));
+            return Report(
+                check.KeepEarlier([RepositoryFindings.DescribeUnreadable(e.Outcome)], _ => true),
+                ReportUnreadable(check)
+            );
         }
     }
 
@@ -74,6 +76,16 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
         }
     }
 
+    /// <summary>Returns whether a member that does not lead reports a repository that it cannot read.</summary>
+    public static bool ChecksReplica(BackupTool tool, CheckContext check) =>
+        !check.Status.Settings.Tags.NoFailover && tool.UsesPgBackRest;
+
+    /// <summary>Adds the earlier findings about damage, which an incomplete judgment cannot refute.</summary>
+    private static IEnumerable<Finding> KeepVerdicts(List<Finding> findings, CheckContext check) =>
+        check.KeepEarlier(findings, old =>
+            old.Kind == FindingCatalog.BackupUnusable || old.Kind == FindingCatalog.ArchiveGap
+        );
+
     private static CheckResult Report(IEnumerable<Finding> findings, SourceReading test) =>
         new(findings, new() { RestoreTest = test });
 
@@ -85,9 +97,9 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
         );
 
     /// <summary>A replica needs the repository for a restore, and for its archive after a promotion.</summary>
-    private static async Task<Finding[]> CheckReplicaAsync(BackupTool tool, CheckContext check)
+    private async Task<Finding[]> CheckReplicaAsync(BackupTool tool, CheckContext check)
     {
-        if (check.Status.Settings.Tags.NoFailover || !tool.UsesPgBackRest)
+        if (!ChecksReplica(tool, check))
         {
             return [];
         }
@@ -95,7 +107,7 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
         try
         {
             var isMissing =
-                await tool.ListAsync(CancellationToken.None) is []
+                (await listing.GetAsync(check)).Backups is []
                 && tool.HasHadBackup
                 && await tool.IsStanzaMissingAsync(CancellationToken.None);
             return isMissing ? [RepositoryFindings.DescribeUnreadable(new("the cluster's stanza is missing"))] : [];
@@ -111,7 +123,7 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
         // The time for the listing counts toward the wait for the judgment.
         var now = clock.GetUtcNow();
         var timeout = Task.Delay(MaxWait, clock);
-        var backups = await tool.ListAsync(CancellationToken.None);
+        var (backups, listingAge) = await listing.GetAsync(check);
         var judgment = await _judge.JudgeAsync(tool, backups, test.Test, now, timeout);
         var repository = judgment is null ? null : await judgment.Verdict;
 
@@ -126,20 +138,23 @@ internal sealed class BackupCheck(SettingsSource settings, ServerClient postgres
             // A large repository is slow to list, which is an alarm only if the listing does not end.
             var hangs = _judge.IsHanging(now);
             const string Reason = "the backups and the WAL archive are still being listed";
-            return Report(findings, new NotObserved(Reason, "Ask again later.", Command: null, IsAlarm: hangs));
+            return Report(
+                KeepVerdicts(findings, check),
+                new NotObserved(Reason, "Ask again later.", Command: null, IsAlarm: hangs)
+            );
         }
 
         findings.AddRange(RepositoryFindings.Describe(repository, tool.HasHadBackup, check.Commands));
         if (repository.Failure is not null)
         {
-            return Report(findings, ReportUnreadable(check));
+            return Report(KeepVerdicts(findings, check), ReportUnreadable(check));
         }
 
         var inStandbyCluster = NotObserved.NotConfigured(
             "no restore test runs in a standby cluster",
             "Ask the cluster that it replicates from."
         );
-        var reading = test.Read(repository.Tested, listingAge: now - judgment.StartedAt, now);
+        var reading = test.Read(repository.Tested, listingAge + (now - judgment.StartedAt), now);
         return Report(findings, check.Status.Settings.Standby is null ? reading : inStandbyCluster);
     }
 

@@ -3,16 +3,12 @@ using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
-using HaAgent.Postgres.Server.Monitoring;
 
 namespace HaAgent.Features.Runbooks.Backup;
 
 /// <summary>Reports, on the leader, a repository that retains too much or too little.</summary>
-internal sealed class ExpiryCheck(ServerClient postgres, TimeProvider clock)
+internal sealed class ExpiryCheck(SharedListing listing, TimeProvider clock)
 {
-    /// <summary>A check must end within 7 s.</summary>
-    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(6);
-
     /// <summary>A hold is reported when this many full backups have been taken during it.</summary>
     private const int FullBackupsInLongHold = 2;
 
@@ -21,35 +17,40 @@ internal sealed class ExpiryCheck(ServerClient postgres, TimeProvider clock)
 
     public async Task<IEnumerable<Finding>> RunAsync(CheckContext check)
     {
-        var tool = new BackupTool(postgres, check.Options.Local.Root);
+        var tool = listing.CreateTool(check);
         if (!check.IsLeader || !tool.CanList || check.Status.LastCluster?.Operations is not { } records)
         {
             return [];
         }
 
-        using var timeout = new CancellationTokenSource(MaxWait, clock);
+        BackupInfo[] backups;
         try
         {
-            return await FindAsync(tool, records, check.Commands, timeout.Token);
+            (backups, _) = await listing.GetAsync(check);
         }
-        catch (Exception e) when (e is StepFailedException or OperationCanceledException)
+        catch (StepFailedException)
         {
-            // BackupCheck reports a repository that cannot be read.
-            return [];
+            return check.Earlier; // BackupCheck reports the failure.
         }
+
+        return await FindAsync(tool, backups, records, check);
     }
 
     internal async Task<List<Finding>> FindAsync(
         BackupTool tool,
+        BackupInfo[] backups,
         OperationRecords records,
-        AdviceCommands commands,
-        CancellationToken cancellationToken
+        CheckContext check
     )
     {
-        var backups = await tool.ListAsync(cancellationToken);
         var fulls = Array.FindAll(backups, backup => backup.Type == "full");
-        var volumes = await RepositoryVolume.FindAllAsync(tool, backups, cancellationToken);
-        var findings = Describe(volumes).ToList();
+        var isUnmeasured = false;
+        var volumes = await RepositoryVolume.FindAllAsync(tool, backups, CancellationToken.None, () =>
+            isUnmeasured = true
+        );
+        var findings = check.KeepEarlier([.. Describe(volumes)], old =>
+            isUnmeasured && old.Kind == FindingCatalog.RepositoryFull
+        );
 
         // Measuring the repository lists its archive, and the result can only end a hold.
         var now = clock.GetUtcNow();
@@ -72,14 +73,14 @@ internal sealed class ExpiryCheck(ServerClient postgres, TimeProvider clock)
 
         // With a retention of one, the old backup expires before the new one has been checked or tested.
         var only = fulls.Length == 1 ? fulls[0] : null;
-        if (only?.Stored is { } stored && await HasExpiredAllOthersAsync(tool, stored, cancellationToken))
+        if (only?.Stored is { } stored && await HasExpiredAllOthersAsync(tool, stored))
         {
             findings.Add(
                 FindingCatalog.RetentionLow.Warning(
                     "only one full backup is retained",
                     $"all full backups before {only.Label} have expired",
                     "Set repo1-retention-full to 2 or more in pgBackRest's configuration, and take a full backup.",
-                    commands.CreateBackup()
+                    check.Commands.CreateBackup()
                 )
             );
         }
@@ -101,11 +102,7 @@ internal sealed class ExpiryCheck(ServerClient postgres, TimeProvider clock)
         );
 
     /// <summary>Distinguishes a retention of one from the first backup of a cluster or of a version.</summary>
-    private static async Task<bool> HasExpiredAllOthersAsync(
-        BackupTool tool,
-        StoredBackup backup,
-        CancellationToken cancellationToken
-    )
+    private static async Task<bool> HasExpiredAllOthersAsync(BackupTool tool, StoredBackup backup)
     {
         // pgBackRest keeps the manifests of expired backups in backup.history.
         return await CountAsync(backup.Parent.Join("backup.history"), "--recurse", @"--filter=F\.manifest") > 1
@@ -114,7 +111,7 @@ internal sealed class ExpiryCheck(ServerClient postgres, TimeProvider clock)
         async Task<int> CountAsync(RepositoryPath path, params string[] options)
         {
             string[] arguments = [.. path.GetOptions(), .. options, "--output=json", "repo-ls", path.Path];
-            return JsonInput.Parse(await tool.ReadAsync(arguments, cancellationToken)).GetFields().Count();
+            return JsonInput.Parse(await tool.ReadAsync(arguments, CancellationToken.None)).GetFields().Count();
         }
     }
 }

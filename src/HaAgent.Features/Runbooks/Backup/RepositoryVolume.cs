@@ -26,10 +26,12 @@ internal sealed record RepositoryVolume(string Path, long FreeBytes, long TotalB
     private long ReservedBytes => Math.Min(TotalBytes / ReserveDivisor, MaxReservedBytes);
 
     /// <summary>Returns an entry for each repository with a full backup; null for one that is not mounted.</summary>
+    /// <param name="onFailure">Called if an entry is null because the path or the free space is unknown.</param>
     public static async Task<List<RepositoryVolume?>> FindAllAsync(
         BackupTool tool,
         BackupInfo[] backups,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        Action? onFailure = null
     )
     {
         var volumes = new List<RepositoryVolume?>();
@@ -45,6 +47,10 @@ internal sealed record RepositoryVolume(string Path, long FreeBytes, long TotalB
             // The path may be that on another host, so the backup must be visible in it.
             var isMounted = root is not null && Directory.Exists($"{root}/{stored.Parent.Join(full.Label).Path}");
             volumes.Add(isMounted ? Measure(root!, stored, repository.Last().FinishedAt) : null);
+            if (root is null || (isMounted && volumes[^1] is null))
+            {
+                onFailure?.Invoke();
+            }
         }
 
         return volumes;

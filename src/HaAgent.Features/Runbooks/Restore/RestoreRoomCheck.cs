@@ -11,14 +11,11 @@ namespace HaAgent.Features.Runbooks.Restore;
 
 /// <summary>Warns if the member that a restore would choose has no room for a second copy of the data.</summary>
 /// <remarks>The restore test does not show that, because its scratch directory may be on another volume.</remarks>
-internal sealed class RestoreRoomCheck(ServerClient postgres, TimeProvider clock)
+internal sealed class RestoreRoomCheck(SharedListing listing, ServerClient postgres, TimeProvider clock)
 {
-    /// <summary>A check must end within 7 s.</summary>
-    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(6);
-
     public async Task<IEnumerable<Finding>> RunAsync(CheckContext check)
     {
-        var tool = new BackupTool(postgres, check.Options.Local.Root);
+        var tool = listing.CreateTool(check);
         if (!tool.CanList || check.Status.LastCluster is not { } cluster || check.Status.Settings.Standby is not null)
         {
             return [];
@@ -30,15 +27,13 @@ internal sealed class RestoreRoomCheck(ServerClient postgres, TimeProvider clock
             return [];
         }
 
-        using var timeout = new CancellationTokenSource(MaxWait, clock);
         try
         {
-            return await tool.ListAsync(timeout.Token) is [.., var latest] ? Judge(latest.Bytes) : [];
+            return (await listing.GetAsync(check)).Backups is [.., var latest] ? Judge(latest.Bytes) : [];
         }
-        catch (Exception e) when (e is StepFailedException or OperationCanceledException)
+        catch (StepFailedException) when (check.IsLeader || BackupCheck.ChecksReplica(tool, check))
         {
-            // BackupCheck reports a repository that cannot be read.
-            return [];
+            return check.Earlier; // BackupCheck reports the failure.
         }
     }
 

@@ -59,11 +59,13 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
         _client.SendAsync(member, new(HttpMethod.Get, Path: null, timeout), CancellationToken.None);
 
     /// <summary>Returns whether the server of a member presents another key than the pinned one.</summary>
-    public async Task<bool> HasUnpinnedKeyAsync(Member member, TimeSpan timeout)
+    /// <returns>Null if the request has failed for another reason, such as a timeout.</returns>
+    public async Task<bool?> HasUnpinnedKeyAsync(Member member, TimeSpan timeout)
     {
         var request = new MemberRequest(HttpMethod.Options, "", timeout) { ChecksKey = true };
         var reply = await _client.SendAsync(member, request, CancellationToken.None).ConfigureAwait(false);
-        return reply.UnpinnedKey is not null;
+        var isUnpinned = reply.UnpinnedKey is not null;
+        return isUnpinned || reply.Failure is null ? isUnpinned : null;
     }
 
     /// <summary>Requests a member's report with its last findings. Network errors are not thrown.</summary>

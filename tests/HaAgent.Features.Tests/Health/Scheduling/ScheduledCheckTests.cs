@@ -42,6 +42,25 @@ public class ScheduledCheckTests
         Assert.Equal((Question.Restore, Severity.Unknown, "bug"), (gap.Question, gap.Severity, gap.Detail));
     }
 
+    [Fact]
+    public async Task KeepsItsFindings_UntilARunSucceeds()
+    {
+        Finding[]? found = [FindingCatalog.RepositoryFull.Warning("it is full", "1 MB is free", "", command: null)];
+        var check = Create(() => found ?? throw new TimeoutException());
+        await check.RunAgainAsync(Context, "");
+
+        found = null;
+        await check.RunAgainAsync(Context, "");
+        await check.RunAgainAsync(Context, "");
+
+        Assert.Equal(["not_checked", "repository_full"], check.GetFindings(Context).Select(finding => finding.Id));
+        Assert.Equal("1 MB is free; could not be checked again", check.GetFindings(Context).Last().Evidence);
+
+        found = [];
+        await check.RunAgainAsync(Context, "");
+        Assert.Empty(check.GetFindings(Context));
+    }
+
     [Theory]
     [InlineData(false, 1)]
     [InlineData(true, 5)]

@@ -153,7 +153,8 @@ public class DamagedRepositoryTests
     public async Task WarnsOfARestore_ThatWouldHaveNoRoom()
     {
         await using var server = await TestServer.StartPrimaryAsync();
-        var check = new RestoreRoomCheck(server.Server.Storage, TimeProvider.System);
+        var listing = new SharedListing(server.Server.Storage, TimeProvider.System);
+        var check = new RestoreRoomCheck(listing, server.Server.Storage, TimeProvider.System);
 
         Assert.Empty(check.Judge(backupBytes: 1));
         Assert.Equal("restore_no_room", Assert.Single(check.Judge(backupBytes: 1L << 60)).Id);

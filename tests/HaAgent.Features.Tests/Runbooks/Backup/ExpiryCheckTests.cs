@@ -2,7 +2,7 @@ using HaAgent.Features.Runbooks.Backup;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
 using HaAgent.Model.Operations;
-using HaAgent.Model.Values;
+using HaAgent.Shared.Agents;
 using HaAgent.Shared.Servers;
 
 namespace HaAgent.Features.Tests.Runbooks.Backup;
@@ -66,11 +66,11 @@ public class ExpiryCheckTests
         RepositoryVolume WithFree(long bytes) => volume with { FreeBytes = bytes, TotalBytes = 0 };
     }
 
-    private static Task<List<Finding>> FindAsync(SampleRepository sample, OperationRecords records) =>
-        new ExpiryCheck(sample.Primary.Server.Storage, TimeProvider.System).FindAsync(
-            sample.Tool,
-            records,
-            new("demo", new NodeName("a")),
-            Cancellation
-        );
+    private static async Task<List<Finding>> FindAsync(SampleRepository sample, OperationRecords records)
+    {
+        var clock = TimeProvider.System;
+        var check = new ExpiryCheck(new(sample.Primary.Server.Storage, clock), clock);
+        var backups = await sample.Tool.ListAsync(Cancellation);
+        return await check.FindAsync(sample.Tool, backups, records, new(NodeStatusBuilder.Primary(clock), null!));
+    }
 }

@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using HaAgent.Configuration.Options;
 using HaAgent.Core.State.Requests;
 using HaAgent.Hosting.Rest.AccessControl;
@@ -94,6 +96,22 @@ public sealed class KeyProofTests : IDisposable
         };
 
         Assert.Equal(!isPublished, await peers.HasUnpinnedKeyAsync(member, Timeout));
+    }
+
+    [Fact]
+    public async Task LeavesKeyUnknown_WhenRequestTimesOut()
+    {
+        using var hanging = new TcpListener(IPAddress.Loopback, port: 0);
+        hanging.Start();
+        using var peers = PeerClientFactory.Create(new() { Authentication = Credentials });
+        var member = new Member
+        {
+            Name = new("n1"),
+            ApiUrl = $"https://{hanging.LocalEndpoint}/patroni",
+            TlsKey = OldKey,
+        };
+
+        Assert.Null(await peers.HasUnpinnedKeyAsync(member, TimeSpan.FromMilliseconds(100)));
     }
 
     private static string GetUrl(TestApiServer api) => $"https://127.0.0.1:{api.Port}/patroni";
