@@ -95,6 +95,8 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     /// <summary>Reports the state of the agent to systemd.</summary>
     public ServiceStatus Status { get; }
 
+    public required PromiseFile Promise { get; init; }
+
     private ImmutableArray<NewerRecord> FilesOfLaterVersion { get; init; }
 
     /// <summary>Locks the data directory against other agents, and creates the components.</summary>
@@ -132,6 +134,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         var promise = new PromiseFile(options.Postgres, options.ClusterPrefix, Clock);
         return new AgentComposition(options, log, settings, instanceLock, postgres, nodeRecord)
         {
+            Promise = promise,
             FilesOfLaterVersion = await NewerFiles.FindAsync(options.Postgres, nodeRecord, promise, Clock),
         };
     }
@@ -464,7 +467,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             Peers = _peers,
             Guard = _guard,
             FloatingIp = services.GetService<IFloatingIp>(),
-            PromiseFile = new PromiseFile(_options.Postgres, _options.ClusterPrefix, Clock),
+            PromiseFile = Promise,
             NodeRecordFile = _nodeRecord,
             NewerFiles = FilesOfLaterVersion,
             Scripts = _scripts,

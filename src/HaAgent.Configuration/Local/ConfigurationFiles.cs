@@ -17,12 +17,7 @@ internal static class ConfigurationFiles
     /// <summary>
     /// The maximum file size. Without a limit, a path that mistakenly names a huge file could exhaust memory.
     /// </summary>
-    private const long MaxFileBytes = 16 * 1024 * 1024;
-
-    private static readonly UTF8Encoding StrictUtf8 = new(
-        encoderShouldEmitUTF8Identifier: false,
-        throwOnInvalidBytes: true
-    );
+    private const int MaxFileBytes = 16 * 1024 * 1024;
 
     public static bool Exists(string path) => File.Exists(path) || Directory.Exists(path);
 
@@ -90,7 +85,7 @@ internal static class ConfigurationFiles
         string text;
         try
         {
-            text = StrictUtf8.GetString(ReadBytes(file)).TrimStart('\ufeff');
+            text = ReadText(file).TrimStart('\ufeff');
         }
         catch (DecoderFallbackException)
         {
@@ -135,30 +130,31 @@ internal static class ConfigurationFiles
             );
     }
 
-    private static byte[] ReadBytes(string file)
+    private static string ReadText(string file)
     {
         using var stream = new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
-        using var bytes = new MemoryStream();
-        var buffer = new byte[64 * 1024];
-        for (var read = stream.Read(buffer); read > 0; read = stream.Read(buffer))
+
+        // A pipe, a device or a file in /proc reports no length.
+        var size = stream is { CanSeek: true, Length: > 0 } ? Math.Min(stream.Length, MaxFileBytes) : MaxFileBytes;
+        var bytes = new byte[size + 1];
+        var length = stream.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
+        if (length > MaxFileBytes)
         {
-            bytes.Write(buffer, 0, read);
-            if (bytes.Length > MaxFileBytes)
-            {
-                throw new ConfigurationException(
-                    $"invalid config file {file}: it is larger than 16 MB. Specify the path of a YAML file."
-                );
-            }
+            throw new ConfigurationException(
+                $"invalid config file {file}: it is larger than 16 MB. Specify the path of a YAML file."
+            );
         }
 
-        return bytes.ToArray();
+        return length <= size
+            ? StrictUtf8.Encoding.GetString(bytes, 0, length)
+            : throw new ConfigurationException($"invalid config file {file}: it grew while it was read. Try again.");
     }
 
     private static ConfigurationException CreateReadError(string path, Exception cause) =>
         new($"invalid config file {path}: {cause.Message} Make the path readable by the user that runs this command.");
 
     private static int CompareUtf8(string x, string y) =>
-        StrictUtf8.GetBytes(x).AsSpan().SequenceCompareTo(StrictUtf8.GetBytes(y));
+        Encoding.UTF8.GetBytes(x).AsSpan().SequenceCompareTo(Encoding.UTF8.GetBytes(y));
 
     private static int CountKeys(JsonNode? node) =>
         node is JsonObject map ? map.Count + map.Sum(pair => CountKeys(pair.Value)) : 0;

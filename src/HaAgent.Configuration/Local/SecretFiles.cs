@@ -23,11 +23,6 @@ public static class SecretFiles
 
     private const int MaxBytes = 4096;
 
-    private static readonly UTF8Encoding StrictUtf8 = new(
-        encoderShouldEmitUTF8Identifier: false,
-        throwOnInvalidBytes: true
-    );
-
     /// <summary>
     /// Returns a copy of the configuration in which, for each given secret, <c>KEY_file</c> or <c>KEY_credential</c> is
     /// replaced by <c>KEY</c> with the content of the file.
@@ -154,7 +149,7 @@ public static class SecretFiles
             var bytes = new byte[MaxBytes + 1];
             var length = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
             return length <= MaxBytes
-                ? StrictUtf8.GetString(bytes, 0, length)
+                ? StrictUtf8.Encoding.GetString(bytes, 0, length)
                 : throw new ConfigurationException(
                     setting,
                     path,

@@ -2,6 +2,7 @@ using HaAgent.Hosting.Events;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Events;
 using HaAgent.Model.Operations;
+using HaAgent.Platform.Threading;
 
 namespace HaAgent.Features.Runbooks;
 
@@ -29,11 +30,10 @@ internal sealed partial class OperationReporter(NodeIdentity identity, EventReco
         events.Record(operation.Origin is { } origin ? entry.WithOrigin(origin) : entry);
     }
 
+    public void LogInternalError(Exception error) => BackgroundTask.Report(error, "advancing an operation", _logger);
+
     [LoggerMessage(EventId = 7800, Message = "Operation: {Progress}")]
     private partial void LogProgress(LogLevel level, string progress);
-
-    [LoggerMessage(EventId = 7801, Level = LogLevel.Error, Message = "The operation could not be advanced")]
-    public partial void LogInternalError(Exception exception);
 
     [LoggerMessage(
         EventId = 7802,

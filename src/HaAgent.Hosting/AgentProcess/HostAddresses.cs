@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Net.NetworkInformation;
 using HaAgent.Model.Cluster;
+using HaAgent.Platform.Linux;
 using HaAgent.Platform.Network;
 
 namespace HaAgent.Hosting.AgentProcess;
@@ -18,7 +19,7 @@ internal static class HostAddresses
     {
         var name = host.Trim().TrimStart('[').TrimEnd(']');
         var lookup = await HostResolver.Shared.ResolveAsync(name, DnsTimeout, cancellationToken);
-        return [.. lookup.Addresses.Select(Normalize).Distinct()];
+        return [.. lookup.Addresses.Select(TcpSocket.Unmap).Distinct()];
     }
 
     /// <summary>Resolves the members' hosts in the background, because DNS may fail before they are needed.</summary>
@@ -38,6 +39,4 @@ internal static class HostAddresses
         || NetworkInterface
             .GetAllNetworkInterfaces()
             .Any(network => network.GetIPProperties().UnicastAddresses.Any(own => own.Address.Equals(address)));
-
-    private static IPAddress Normalize(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 }

@@ -1,7 +1,6 @@
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
-using HaAgent.Model.Settings.Dynamic;
 using HaAgent.Model.Values;
 
 namespace HaAgent.Hosting.Startup;
@@ -18,7 +17,6 @@ internal static class NewMember
     /// <summary>The member key expires within seconds, so every record that outlasts it counts too.</summary>
     private static IEnumerable<string> GetKnownSlotNames(ClusterState cluster)
     {
-        var config = cluster.Config is { } document ? DynamicDocument.Parse(document.Json) : null;
         string?[] names =
         [
             // In Kubernetes, a Pod is listed before its agent has published anything.
@@ -28,7 +26,7 @@ internal static class NewMember
             .. cluster.Sync.Voters,
             .. cluster.Failsafe?.Keys ?? [],
             .. (cluster.History ?? []).Select(line => line.NewLeader),
-            .. SettingValues.At(config, SlotSchema.Slots.Path).Keys,
+            .. SettingValues.At(cluster.Config?.Parse(), SlotSchema.Slots.Path).Keys,
             cluster.Leader?.Name.Value,
             cluster.Sync.Leader.Value,
             cluster.Status.Primary?.Name.Value,

@@ -20,10 +20,6 @@ public static class JsonInput
     public const int MaxDepth = 32;
 
     private static readonly JsonDocumentOptions Options = new() { MaxDepth = MaxDepth };
-    private static readonly UTF8Encoding StrictUtf8 = new(
-        encoderShouldEmitUTF8Identifier: false,
-        throwOnInvalidBytes: true
-    );
 
     /// <summary>Parses and validates a document. Never throws.</summary>
     /// <param name="problem">
@@ -70,7 +66,7 @@ public static class JsonInput
     {
         try
         {
-            return TryParse(StrictUtf8.GetBytes(text), out root, out problem, allowDuplicates);
+            return TryParse(StrictUtf8.Encoding.GetBytes(text), out root, out problem, allowDuplicates);
         }
         catch (EncoderFallbackException)
         {

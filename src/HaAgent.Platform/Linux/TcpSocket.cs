@@ -40,14 +40,12 @@ public sealed record TcpSocket(
             .Where(socket => socket.Remote.Port == port);
     }
 
-    /// <summary>Converts an IPv4-mapped address of a dual-stack socket to IPv4, and removes an IPv6 zone.</summary>
+    /// <summary>Converts an IPv4-mapped address, as a dual-stack socket reports it, to IPv4.</summary>
+    public static IPAddress Unmap(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+
+    /// <summary>Like <see cref="Unmap"/>, and removes an IPv6 zone.</summary>
     public static IPEndPoint Normalize(IPEndPoint endpoint) =>
-        new(
-            endpoint.Address.IsIPv4MappedToIPv6
-                ? endpoint.Address.MapToIPv4()
-                : new IPAddress(endpoint.Address.GetAddressBytes()),
-            endpoint.Port
-        );
+        new(new IPAddress(Unmap(endpoint.Address).GetAddressBytes()), endpoint.Port);
 
     // The kernel shows root as the owner of a closed socket, which only its inode number distinguishes.
     private static TcpSocket Parse(string[] fields) =>

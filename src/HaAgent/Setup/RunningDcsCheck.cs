@@ -37,7 +37,7 @@ internal static class RunningDcsCheck
         }
 
         var cluster = result.Errors.IsEmpty ? await ReadClusterAsync(backend, clock, cancellationToken) : null;
-        var stored = cluster?.Config is { } config ? DynamicDocument.Parse(config.Json) : null;
+        var stored = cluster?.Config?.Parse();
         var dynamic = CheckedConfig.Validate(stored ?? BootstrapOptions.Read(local.Root).Dcs);
         validation.Warn(stored is null ? [] : DescribeStoredSettings(dynamic));
         validation.Warn(stored is null ? [] : CompareSyncMode(local, dynamic.Document));

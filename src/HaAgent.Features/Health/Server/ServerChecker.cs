@@ -172,15 +172,7 @@ public sealed class ServerChecker
                 "If this lasts, look for errors in the log.",
                 command: null
             );
-            return
-            [
-                gap with
-                {
-                    Question = check.Kind.Question,
-                    Detail = e.MessageText,
-                },
-                .. member.Earlier.Where(old => old.Kind == check.Kind),
-            ];
+            return [gap with { Question = check.Kind.Question, Detail = e.MessageText }];
         }
     }
 }

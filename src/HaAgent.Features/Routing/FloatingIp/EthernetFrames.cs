@@ -223,7 +223,12 @@ internal static class EthernetFrames
         return Encode(~sum);
     }
 
-    private static byte[] Encode(int word) => [(byte)(word >> 8), (byte)word];
+    private static byte[] Encode(int word)
+    {
+        var bytes = new byte[sizeof(ushort)];
+        BinaryPrimitives.WriteUInt16BigEndian(bytes, unchecked((ushort)word));
+        return bytes;
+    }
 
     private static ushort GetProtocol(byte[] frame) =>
         BinaryPrimitives.ReadUInt16BigEndian(frame.AsSpan(EtherTypeOffset));

@@ -81,7 +81,7 @@ internal sealed class BackupCheck(SettingsSource settings, SharedListing listing
         !check.Status.Settings.Tags.NoFailover && tool.UsesPgBackRest;
 
     /// <summary>Adds the earlier findings about damage, which an incomplete judgment cannot refute.</summary>
-    private static IEnumerable<Finding> KeepVerdicts(List<Finding> findings, CheckContext check) =>
+    private static List<Finding> KeepVerdicts(List<Finding> findings, CheckContext check) =>
         check.KeepEarlier(findings, old =>
             old.Kind == FindingCatalog.BackupUnusable || old.Kind == FindingCatalog.ArchiveGap
         );

@@ -21,7 +21,7 @@ internal static class CallerLookup
         if (socket is null)
         {
             // The socket of a local client is not found if it has reset the connection, or connects through NAT.
-            var address = client.Address.IsIPv4MappedToIPv6 ? ends.Client.Address : client.Address;
+            var address = TcpSocket.Unmap(client.Address);
             return HostAddresses.IsLocalAddress(address) ? Caller.OtherLocalUser : Caller.Remote;
         }
 

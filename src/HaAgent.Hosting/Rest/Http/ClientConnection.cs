@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using HaAgent.Model.Values;
+using HaAgent.Platform.Linux;
 using HaAgent.Platform.Threading;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http.Features;
@@ -108,12 +109,8 @@ internal sealed class ClientConnection : ConnectionContext
     /// <summary>
     /// Returns the client address. An IPv4-mapped address of a dual-stack socket is converted to IPv4.
     /// </summary>
-    public static IPAddress GetClientAddress(Socket accepted)
-    {
-        // An accepted socket always has a remote endpoint.
-        var address = ((IPEndPoint)accepted.RemoteEndPoint!).Address;
-        return address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
-    }
+    public static IPAddress GetClientAddress(Socket accepted) =>
+        TcpSocket.Unmap(((IPEndPoint)accepted.RemoteEndPoint!).Address); // An accepted socket always has this endpoint.
 
     /// <summary>Returns the lane to await before the next piece of work.</summary>
     /// <remarks>

@@ -26,7 +26,7 @@ public sealed class RecordProblems(Func<string, DcsRecord?> findRecord)
 
     /// <summary>Like <see cref="ReadObject"/>, for a key that has a <see cref="FormatVersion"/>.</summary>
     public JsonElement? ReadVersioned(RecordValue key, Func<JsonElement, string?> check) =>
-        AddIfTooNew(key) ? null : ReadObject(key, check);
+        Read(key, JsonValueKind.Object, check, isVersioned: true);
 
     /// <summary>Returns the value if it has an unknown version, but the fields of this version are valid.</summary>
     /// <remarks>Use them only to fence a server. They prove nothing that would permit an action.</remarks>
@@ -37,16 +37,7 @@ public sealed class RecordProblems(Func<string, DcsRecord?> findRecord)
     }
 
     /// <summary>Records the problem and returns true if the key has an unknown <see cref="FormatVersion"/>.</summary>
-    public bool AddIfTooNew(RecordValue key)
-    {
-        var newer = FormatVersion.Check(JsonInput.Parse(key.Value), key.Name);
-        if (newer is not null)
-        {
-            Add(key, newer.Message, newer);
-        }
-
-        return newer is not null;
-    }
+    public bool AddIfTooNew(RecordValue key) => AddIfTooNew(key, JsonInput.Parse(key.Value));
 
     public void Add(RecordValue key, string problem, NewerRecord? newer = null) =>
         _found.Add(
@@ -61,10 +52,31 @@ public sealed class RecordProblems(Func<string, DcsRecord?> findRecord)
             }
         );
 
-    private JsonElement? Read(RecordValue key, JsonValueKind kind, Func<JsonElement, string?>? check)
+    private bool AddIfTooNew(RecordValue key, JsonElement record)
+    {
+        var newer = FormatVersion.Check(record, key.Name);
+        if (newer is not null)
+        {
+            Add(key, newer.Message, newer);
+        }
+
+        return newer is not null;
+    }
+
+    private JsonElement? Read(
+        RecordValue key,
+        JsonValueKind kind,
+        Func<JsonElement, string?>? check,
+        bool isVersioned = false
+    )
     {
         if (JsonInput.TryParse(key.Value, out var root, out var problem, allowDuplicates: true))
         {
+            if (isVersioned && AddIfTooNew(key, root))
+            {
+                return null;
+            }
+
             problem =
                 root.ValueKind == kind
                     ? check?.Invoke(root)

@@ -155,12 +155,14 @@ public sealed class PostgresEffectiveConfiguration
     /// <summary>Whether the agent reaches its server through the Unix socket. May read <c>pg_hba.conf</c>.</summary>
     public bool UseUnixSocket => Read(ServerSchema.UseUnixSocket) || NeedsPeerLogin;
 
-    /// <summary>Over TCP, the rules of a new cluster ask for a password.</summary>
-    private bool NeedsPeerLogin =>
+    /// <summary>Whether the superuser has no password, and no setting replaces the data directory's rules.</summary>
+    internal bool LacksPasswordAndRules =>
         Local.Superuser.Password is null
         && GetHbaLines(isPrimary: true) is null
-        && !_parameters.ContainsKey("hba_file")
-        && InitialHba.IsInUse(Local);
+        && !_parameters.ContainsKey("hba_file");
+
+    /// <summary>Over TCP, the rules of a new cluster ask for a password.</summary>
+    private bool NeedsPeerLogin => LacksPasswordAndRules && InitialHba.IsInUse(Local);
 
     /// <summary>Whether members use replication slots. Only the dynamic configuration can set this.</summary>
     public bool UseSlots => Read(SlotSchema.UseSlots);

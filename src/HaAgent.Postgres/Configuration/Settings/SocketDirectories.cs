@@ -52,6 +52,9 @@ internal static class SocketDirectories
         return items;
     }
 
+    /// <summary>Returns the directory through which the agent connects: the first absolute path, if any.</summary>
+    public static string? FindFirstAbsolute(string list) => Split(list).Find(item => item.StartsWith('/'));
+
     /// <summary>
     /// Returns the absolute path of each directory in the list. An abstract socket (<c>@name</c>) has no directory and
     /// is omitted.

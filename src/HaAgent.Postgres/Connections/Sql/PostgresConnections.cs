@@ -240,12 +240,6 @@ internal sealed class PostgresConnections(
         return new LocalEndpoint(hosts[0] == "::" ? "::1" : hosts[0], port);
     }
 
-    /// <summary>
-    /// Returns the first absolute path in a <c>unix_socket_directories</c> list, or null if there is none.
-    /// </summary>
-    internal static string? FindFirstSocketDirectory(string directories) =>
-        SocketDirectories.Split(directories).Find(item => item.StartsWith('/'));
-
     /// <summary>Returns the source for a session at an address that may belong to a connection pooler.</summary>
     /// <remarks>
     /// The settings are also sent as startup options, because some defaults would end the session before its first
@@ -355,9 +349,9 @@ internal sealed class PostgresConnections(
             return null; // The server has started without a socket.
         }
 
-        if (parameters.TryGetValue("unix_socket_directories", out var configured))
+        if (parameters.TryGetValue(SocketDirectories.Parameter, out var configured))
         {
-            return FindFirstSocketDirectory(configured);
+            return SocketDirectories.FindFirstAbsolute(configured);
         }
 
         if (!string.IsNullOrEmpty(pidFile?.SocketDirectory))

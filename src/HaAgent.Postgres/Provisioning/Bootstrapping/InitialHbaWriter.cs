@@ -14,7 +14,7 @@ internal static class InitialHbaWriter
         var parameters = configuration.GetParameters(isPrimary: true);
         var hasSocket =
             !parameters.TryGetValue(SocketDirectories.Parameter, out var directories)
-            || SocketDirectories.Split(directories).Exists(directory => directory.StartsWith('/'));
+            || SocketDirectories.FindFirstAbsolute(directories) is not null;
         var loopback = new HbaRules.Login(
             configuration.Database,
             options.Superuser.Username ?? Environment.UserName,
@@ -22,11 +22,8 @@ internal static class InitialHbaWriter
             IsRemote: false
         );
         var hasOwnRules =
-            configuration.GetHbaLines(isPrimary: true) is not null
-            || parameters.ContainsKey("hba_file")
-            || InitialHba.IsMethodChosen(options, "host")
-            || HbaRules.MayTrust(options.BootstrapHba, loopback);
-        if (options.Superuser.Password is not null || hasSocket || hasOwnRules)
+            InitialHba.IsMethodChosen(options, "host") || HbaRules.MayTrust(options.BootstrapHba, loopback);
+        if (!configuration.LacksPasswordAndRules || hasSocket || hasOwnRules)
         {
             return null;
         }

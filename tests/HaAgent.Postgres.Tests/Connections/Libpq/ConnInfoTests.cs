@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using HaAgent.Model.Settings;
 using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Postgres.Connections.Libpq;
-using HaAgent.Postgres.Connections.Sql;
 using HaAgent.Shared.Servers;
 using HaAgent.Testing;
 
@@ -131,5 +130,5 @@ public class ConnInfoTests
     [InlineData("\"/a, \"\"b\"\"\",/c", "/a, \"b\"")]
     [InlineData("", null)]
     public void UsesFirstAbsoluteSocketDirectory(string setting, string? directory) =>
-        Assert.Equal(directory, PostgresConnections.FindFirstSocketDirectory(setting));
+        Assert.Equal(directory, SocketDirectories.FindFirstAbsolute(setting));
 }
