@@ -12,7 +12,7 @@ internal sealed class SharedListing(ServerClient postgres, TimeProvider clock)
     /// <summary>A longer listing leaves its checks too little of their 7 s, so their next run uses it.</summary>
     private static readonly TimeSpan SlowDuration = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long the result of a slow listing is used. A check without a result runs again after 30 s.</summary>
+    /// <summary>How long a slow listing is used after its end. A failed check runs again after 30 s.</summary>
     private static readonly TimeSpan SlowValidity = TimeSpan.FromMinutes(1);
 
     private readonly Lock _lock = new();

@@ -76,7 +76,7 @@ public sealed class RepositoryChecksTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task KeepsFindings_AndUsesTheResultLater_WhenTheListingIsSlow()
+    public async Task KeepsFindingsAndUsesTheResultLater_WhenTheListingIsSlow()
     {
         var before = await RunChecksAsync();
         var release = _directory.GetFilePath("release");
