@@ -1,5 +1,7 @@
 using System.Globalization;
+using System.Text.Json.Nodes;
 using HaAgent.Model.Formats;
+using HaAgent.Model.Values;
 using static HaAgent.Model.Settings.SettingTraits;
 using static HaAgent.Model.Settings.SettingTypes;
 
@@ -15,6 +17,7 @@ public static class ControlledParameterSchema
     internal const int MaxBackends = 262_143;
 
     private const int MegabytesPerSegment = 16;
+    private const string DefaultWalKeepSize = "128MB";
 
     private static readonly SettingType<string> OnOrOff = Flag.Select(isOn => isOn ? "on" : "off").WithoutLint();
 
@@ -85,7 +88,7 @@ public static class ControlledParameterSchema
             .Named("a size from 16MB to 2147483647MB")
             .Where(text => ValueParsers.ParseInteger(text, "MB") is >= MegabytesPerSegment and <= int.MaxValue)
             .TooLowIf(node => ValueParsers.ParseInteger(node, "MB") is >= 0 and < MegabytesPerSegment),
-        "128MB"
+        DefaultWalKeepSize
     );
 
     /// <summary>The older form of <c>wal_keep_size</c>, with 16MB for each segment.</summary>
@@ -96,6 +99,16 @@ public static class ControlledParameterSchema
             .TooLowIf(node => ValueParsers.ParseInteger(node) == 0)
             .WithoutLint()
     );
+
+    /// <summary>Returns the <c>wal_keep_size</c> of a dynamic configuration, or its default.</summary>
+    internal static ByteCount ReadWalKeepSize(JsonObject document)
+    {
+        var parameters = (document["postgresql"] as JsonObject)?["parameters"] as JsonObject ?? [];
+        var size = Read(WalKeepSize) ?? Read(WalKeepSegments) ?? DefaultWalKeepSize;
+        return ByteCount.FromMebibytes(ValueParsers.ParseInteger(size, "MB") ?? 0);
+
+        string? Read(Setting setting) => parameters[setting.Key] is { } value ? setting.Parse(value) as string : null;
+    }
 
     /// <param name="serverMin">The lowest value that PostgreSQL accepts. Anything below it is malformed.</param>
     private static SettingType<string> AtLeast(int min, int serverMin = 0, int max = MaxBackends) =>

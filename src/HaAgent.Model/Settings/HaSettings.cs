@@ -28,6 +28,9 @@ public sealed record HaSettings
 
     public ByteCount MaximumLagOnFailover { get; init; } = new(FailoverSchema.MaximumLag.DefaultValue);
 
+    /// <summary>The WAL that every member keeps even without a slot (<c>wal_keep_size</c>).</summary>
+    public ByteCount WalKeepSize { get; init; } = ControlledParameterSchema.ReadWalKeepSize([]);
+
     /// <summary>
     /// How long a crashed primary may take to start before this node releases the leader lock. Zero means an immediate
     /// failover if a candidate exists.

@@ -41,6 +41,7 @@ public static class HaSettingsReader
             HasSettingsBesidesPause = document.Any(setting => setting.Key != FailoverSchema.Pause.Key),
             SilencedFindings = [.. SilenceSchema.ReadIds(document)],
             MaximumLagOnFailover = new(FailoverSchema.MaximumLag.ReadOrDefault(document)),
+            WalKeepSize = ControlledParameterSchema.ReadWalKeepSize(document),
             PrimaryStartTimeout = startTimeout ?? HaSettings.Default.PrimaryStartTimeout,
             IsPrimaryStartTimeoutSet = startTimeout is not null,
             PrimaryStopTimeout = FailoverSchema.StopTimeout.ReadOrDefault(document),

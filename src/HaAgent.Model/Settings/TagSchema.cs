@@ -42,7 +42,9 @@ public static class TagSchema
     /// <summary>The member fails the health checks for replicas, so load balancers send it no reads.</summary>
     public static readonly Setting<bool> NoLoadBalance = Section.Add("noloadbalance", Flag, false);
 
-    /// <summary>New replicas take their base backup from this member instead of from the leader.</summary>
+    /// <summary>
+    /// New replicas copy this member instead of the leader, if it streams and lags by less than <c>wal_keep_size</c>.
+    /// </summary>
     public static readonly Setting<bool> CloneFrom = Section.Add("clonefrom", Flag, false);
 
     /// <summary>The member from which this one streams instead of from the leader.</summary>

@@ -5,6 +5,7 @@ using HaAgent.Core.State.Sync;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
+using HaAgent.Model.Values;
 using HaAgent.Shared.Nodes;
 
 namespace HaAgent.Core.Tests.Rules;
@@ -36,7 +37,13 @@ public class SiteTests
                 {
                     Members =
                     [
-                        .. cluster.Members.Select(member => member with { Tags = Tags.None with { CloneFrom = true } }),
+                        .. cluster.Members.Select(member =>
+                            member with
+                            {
+                                Tags = Tags.None with { CloneFrom = true },
+                                ReplicationState = ReplicationState.Streaming,
+                            }
+                        ),
                     ],
                 }
             )

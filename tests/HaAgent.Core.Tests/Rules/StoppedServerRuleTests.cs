@@ -211,6 +211,7 @@ public class StoppedServerRuleTests
                             Given.CreateMember("c", PostgresRole.Replica) with
                             {
                                 Tags = Tags.None with { CloneFrom = true },
+                                ReplicationState = ReplicationState.Streaming,
                             },
                         ],
                     }

@@ -24,7 +24,7 @@ internal static class ReplicaPlanner
         + view.State.Server.CreationBackoff.GetDelay(view.LeaderName(), view.Settings.LoopWait);
 
     /// <summary>
-    /// Builds the decision to create a replica from a running member with the <c>clonefrom</c> tag, or else from the
+    /// Builds the decision to create a replica from a current member with the <c>clonefrom</c> tag, or else from the
     /// leader. In a standby cluster that has had no leader for one <c>ttl</c>, the source is the remote primary.
     /// </summary>
     /// <param name="view">The current view.</param>
@@ -108,8 +108,9 @@ internal static class ReplicaPlanner
     private static Member ChooseSource(NodeView view, ClusterState cluster, Member leader)
     {
         var cloneSources = cluster
-            .Members.Where(member => member.Tags.CloneFrom && member.IsRunning && member.ConnUrl is not null)
+            .Members.Where(member => member.Tags.CloneFrom && member.ConnUrl is not null)
             .Where(member => member.Name != view.Self && member.Name != leader.Name)
+            .Where(member => CanCopyFollowLeader(view, member, leader))
             .ToArray();
         if (view.Site is { } site && cloneSources.Append(leader).Any(member => member.Site == site))
         {
@@ -117,5 +118,24 @@ internal static class ReplicaPlanner
         }
 
         return cloneSources.Length > 0 ? cloneSources[view.RandomNumber % cloneSources.Length] : leader;
+    }
+
+    /// <summary>
+    /// A copy of a standby begins at that standby's replay position, and needs the later WAL from the leader. The
+    /// standby's slot does not keep that WAL, because it advances with the WAL that the standby receives.
+    /// </summary>
+    private static bool CanCopyFollowLeader(NodeView view, Member member, Member leader)
+    {
+        var isOnLeaderTimeline = member.Timeline.IsKnown && member.Timeline == leader.Timeline;
+        if (!member.IsRunning || !member.IsStreaming || !isOnLeaderTimeline)
+        {
+            return false;
+        }
+
+        // Older versions of Patroni publish no replay position.
+        var replayed = member.ReplayLsn.IsKnown ? member.ReplayLsn : member.Position;
+        return replayed.IsKnown
+            && leader.Position.IsKnown
+            && leader.Position.AheadOf(replayed) < view.Settings.WalKeepSize;
     }
 }

@@ -53,7 +53,13 @@ public class ReinitializeRequestTests
                         Members =
                         [
                             .. c.Members.Select(m =>
-                                m.Name.Value == "c" ? m with { Tags = m.Tags with { CloneFrom = true } } : m
+                                m.Name.Value == "c"
+                                    ? m with
+                                    {
+                                        Tags = m.Tags with { CloneFrom = true },
+                                        ReplicationState = ReplicationState.Streaming,
+                                    }
+                                    : m
                             ),
                         ],
                     }
