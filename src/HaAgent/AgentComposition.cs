@@ -492,7 +492,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             _serviceRegistry?.Refresh();
         }
 
-        if (status.State == PostgresState.Running)
+        if (status.State == PostgresState.Running && !status.IsServerUnrelated)
         {
             _settings.SaveIfChanged();
         }

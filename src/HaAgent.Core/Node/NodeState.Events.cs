@@ -49,7 +49,7 @@ public sealed partial record NodeState
                 IsShutdownRequested = IsShutdownRequested || woken.IsShutdownRequested,
                 IsNameTaken = woken.IsNameTaken,
             },
-            RecordLoaded loaded => this with { Data = DataEvidence.From(loaded.Record) },
+            RecordLoaded loaded => this with { Data = DataEvidence.From(loaded.Record), HadNodeRecord = true },
             SlotsDropped dropped => this with { Data = Data.WithoutSlots(dropped.Names) },
             NewerFilesFound found => this with { NewerFiles = found.Files },
             ShutdownStarted => this with { IsShutdownRequested = true },

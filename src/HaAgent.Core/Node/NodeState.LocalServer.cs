@@ -36,6 +36,7 @@ public sealed partial record NodeState
         var state = this with
         {
             Server = Server.WithRunningServerFound(mayBePromoting: deadline is not null && mayBeInRecovery),
+            HasInheritedDeadline = deadline is not null,
         };
         if (!(view with { State = state }).MayBeWritable())
         {

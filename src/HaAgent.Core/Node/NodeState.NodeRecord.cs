@@ -15,7 +15,7 @@ public sealed partial record NodeState
     /// <summary>Joins a new generation, and forgets the positions and timelines of the previous one.</summary>
     private NodeState TrackGeneration(NodeView view)
     {
-        if (Generations.GetNewRecord(view) is not { } record)
+        if (view.IsRunningUnrelatedServer() || Generations.GetNewRecord(view) is not { } record)
         {
             return this;
         }
@@ -80,7 +80,7 @@ public sealed partial record NodeState
 
     private NodeState TrackAbandonedDcs(NodeView view)
     {
-        if (view.Cluster is not { Recovery: { } recovery } cluster)
+        if (view.Cluster is not { Recovery: { } recovery } cluster || view.IsRunningUnrelatedServer())
         {
             return this;
         }

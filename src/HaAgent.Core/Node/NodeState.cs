@@ -83,6 +83,12 @@ public sealed partial record NodeState
     /// <summary>The candidates of a switchover request whose replay was behind while another one was ready.</summary>
     public (DcsVersion Request, ImmutableArray<NodeName> Names)? PassedOver { get; internal init; }
 
+    /// <summary>Whether a node record of this scope existed at this agent's start, even an unreadable one.</summary>
+    public bool HadNodeRecord { get; internal init; }
+
+    /// <summary>Whether an earlier agent had left the lease guard armed.</summary>
+    public bool HasInheritedDeadline { get; internal init; }
+
     /// <summary>The files of a later version that this agent has found at its start.</summary>
     public ImmutableArray<NewerRecord> NewerFiles { get; internal init; } = [];
 

@@ -51,6 +51,7 @@ public enum ReasonId
     DirectoryEmptyInPause,
     SystemIdMismatch,
     SystemIdMismatchInPause,
+    ServerIsUnrelated,
     RunningAsReplicaWithoutInitialize,
     WritingSystemId,
     RestoringConfig,

@@ -97,6 +97,8 @@ public static class ReasonText
             DirectoryEmptyInPause => "running with empty data directory",
             SystemIdMismatch or SystemIdMismatchInPause =>
                 $"system ID mismatch, node {self} belongs to a different cluster: {facts.Text} != {facts.OtherText}",
+            ServerIsUnrelated =>
+                $"system ID mismatch, node {self} belongs to a different cluster: {facts.Text} != {facts.OtherText}. The agent has not stopped or changed the running server. Check scope and postgresql.data_dir",
             DuplicateMemberName =>
                 $"another agent uses the name {self}; give each member a unique name. This agent exits without changing anything. If PostgreSQL runs as primary, the lease guard will stop it because this node does not hold the leader lock",
             RunningAsReplicaWithoutInitialize =>

@@ -23,7 +23,11 @@ public closed record ServerProcess
 
     /// <summary>The postmaster is running.</summary>
     /// <param name="Since">When this agent started or first saw the postmaster.</param>
-    public sealed record Running(int Pid, Instant Since) : ServerProcess;
+    public sealed record Running(int Pid, Instant Since) : ServerProcess
+    {
+        /// <summary>The <c>cluster_name</c> of an adopted server, which may be empty; null if unknown.</summary>
+        public string? ClusterName { get; init; }
+    }
 
     /// <summary>
     /// The shared memory or the socket shows a server, but its processes cannot be identified or signaled.

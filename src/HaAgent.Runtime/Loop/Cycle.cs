@@ -195,7 +195,8 @@ internal sealed class Cycle(
     public async Task WriteFinalStatusAsync()
     {
         var view = BuildView();
-        if (!view.IsDcsUnavailable() && !view.IsForeignCluster() && !view.State.IsNameTaken)
+        var isOtherCluster = view.IsForeignCluster() || view.IsRunningUnrelatedServer();
+        if (!view.IsDcsUnavailable() && !isOtherCluster && !view.State.IsNameTaken)
         {
             await dependencies.Dcs.WriteMemberAsync(
                 MemberRecordTask.BuildJson(view, dependencies.Identity),

@@ -82,6 +82,7 @@ internal sealed class StatusPublisher(
             // During a DCS outage, use the last snapshot. The leader in that snapshot may still be accepting writes
             // that this server lacks.
             IsUnsafeForReads = PublishedState.IsUnsafeForReads(view with { Dcs = _lastSnapshot ?? view.Dcs }),
+            IsServerUnrelated = view.IsRunningUnrelatedServer(),
             AreCommitsBlocked = SyncPolicy.AreCommitsBlocked(view) == true,
             Settings = view.Settings,
             LeaseTerms = view.LeaseTerms,

@@ -167,6 +167,9 @@ public sealed record NodeStatus
     /// </summary>
     public bool AreCommitsBlocked { get; init; }
 
+    /// <summary>Whether the running server is that of another cluster, whose files must not be changed.</summary>
+    public bool IsServerUnrelated { get; init; }
+
     // Client routing
 
     /// <summary>Whether this host may have the floating IP addresses, and until when.</summary>

@@ -140,6 +140,7 @@ public class RuleInvariantTests
                     modified.Postgres is { IsRunning: true, InRecovery: false }
                     && modified.State.Leadership.Authority is not WriteAuthority.Bootstrap
                     && modified.State.Leadership.Authority.HasExpired(modified.At)
+                    && !modified.IsRunningUnrelatedServer()
                 )
                 {
                     var result = Decider.Decide(modified);
@@ -241,6 +242,7 @@ public class RuleInvariantTests
                 if (
                     modified.Postgres is { IsRunning: true, InRecovery: false }
                     && modified.State.Leadership.Authority is not WriteAuthority.Bootstrap
+                    && !modified.IsRunningUnrelatedServer()
                     // Exclude a DCS rollback, which may have brought back an old leader key.
                     && modified.State.Leadership.ReclaimUntil is null
                     && modified.Cluster is { Leader: { } leader }

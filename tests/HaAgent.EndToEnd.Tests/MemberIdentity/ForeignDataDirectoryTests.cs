@@ -1,4 +1,5 @@
 using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
 
@@ -47,6 +48,38 @@ public class ForeignDataDirectoryTests : ClusterTestBase
         await AssertWritableAsync(leader.Name);
         await AssertNoRowsLostAsync(writer, Cluster.Nodes.Where(n => n != node));
         await AssertNoSplitBrainAsync();
+    }
+
+    /// <summary>The server refuses the agent's login, so its <c>cluster_name</c> must be found without one.</summary>
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("15/main", true)]
+    [InlineData("batman", false)]
+    public async Task SparesRunningServer_UnlessItIsNamedLikeTheScope(string clusterName, bool isSpared)
+    {
+        await PrepareAsync(new ClusterOptions { Nodes = 2, UseWitness = false });
+        Cluster["a"].Start();
+        await Cluster.WaitForLeaderAsync(Cluster["a"], LongTimeout);
+        var node = Cluster["b"];
+        await RunPostgresToolAsync(node, "initdb", "--no-sync", "--username=postgres", "--auth=reject");
+        var options = $"-p {node.Configuration.PostgresPort} -k '' -c cluster_name={clusterName}";
+        await node.RunPgCtlAsync("start", "--log", Path.Combine(node.RootDirectory, "own.log"), "--options", options);
+        var postmaster = node.FindPostmasterPid();
+        var files = ListTopLevelFiles();
+
+        node.Start();
+
+        Assert.Equal(1, await node.Agent.WaitForExitAsync(LongTimeout));
+        Assert.Contains("system ID mismatch", node.ReadLogTail(), StringComparison.Ordinal);
+        await Eventually.HoldsAsync("the lease guard has exited", LongTimeout, () => node.FindGuards().Count == 0);
+        Assert.Equal(isSpared ? postmaster : null, node.FindPostmasterPid());
+        if (isSpared)
+        {
+            Assert.Equal(files, ListTopLevelFiles());
+        }
+
+        List<(string Path, long, DateTime)> ListTopLevelFiles() =>
+            ListFiles(node).FindAll(file => Path.GetDirectoryName(file.Path) == node.DataDirectory);
     }
 
     private static async Task<string> RunPostgresToolAsync(TestNode node, string program, params string[] options)

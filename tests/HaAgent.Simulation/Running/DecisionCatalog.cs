@@ -220,7 +220,7 @@ internal static class DecisionCatalog
     /// </summary>
     private static readonly ImmutableHashSet<DecisionKind> NotRequired =
     [
-        .. Kinds<Decision.Exit>(DuplicateMemberName),
+        .. Kinds<Decision.Exit>(DuplicateMemberName, ServerIsUnrelated),
         .. Kinds<Decision.Wait>(RuleFailed, HandoverPollingCandidates),
         .. Kinds<Decision.Wait>(
             SteppingDown,

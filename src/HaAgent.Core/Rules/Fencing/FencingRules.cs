@@ -32,6 +32,7 @@ internal static class FencingRules
     [
         new("F10", "Wait while PostgreSQL is being fenced.", WaitForFencing),
         new("F15", "Fence PostgreSQL if it still runs after the lease guard has fired.", FenceIfGuardFired),
+        new("F16", "Exit without stopping a server that has never belonged to this cluster.", ExitIfServerIsUnrelated),
         new("F17", "Fence a primary whose DCS was abandoned in a recovery, even during a pause.", FenceIfDcsAbandoned),
         Rule.Automatic(
             "F20",
@@ -81,6 +82,17 @@ internal static class FencingRules
         return view.Guard.HasFired && view.IsRunning() && !view.IsKilled()
             ? new Fence(view.At, ReasonId.GuardFired)
             : null;
+    }
+
+    private static Decision? ExitIfServerIsUnrelated(NodeView view)
+    {
+        if (!view.IsRunningUnrelatedServer())
+        {
+            return null;
+        }
+
+        var identifiers = new Facts { Text = view.Cluster?.Initialize, OtherText = view.Directory()?.SystemIdentifier };
+        return new Exit(1, StopFirst: false, new Reason(ReasonId.ServerIsUnrelated, identifiers));
     }
 
     private static Decision? FenceIfDcsAbandoned(NodeView view) =>

@@ -26,6 +26,12 @@ internal static class GuardPolicy
             return new LeaseGuardCommand.NoChange(); // Fencing disarms the guard once no client backend is left.
         }
 
+        // Withdraw this agent's own deadline. An inherited one protects the cluster to which the server belongs.
+        if (view.IsRunningUnrelatedServer() && !view.State.HasInheritedDeadline)
+        {
+            return new LeaseGuardCommand.Disarm();
+        }
+
         return view.MayBeWritable() || view.Job?.Spec is JobSpec.StartPrimary or JobSpec.Promote
             ? GetCommandForPrimary(view)
             : new LeaseGuardCommand.Disarm(RequireNoServerProcesses: !view.IsRunning());

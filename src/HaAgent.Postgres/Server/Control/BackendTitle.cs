@@ -40,6 +40,24 @@ internal static class BackendTitle
     public static bool IsCheckpointer(string title, string clusterName) =>
         IsProcess(title, clusterName, "checkpointer");
 
+    /// <summary>Returns the <c>cluster_name</c> in a checkpointer's title, which may be empty; otherwise null.</summary>
+    public static string? FindClusterName(string title)
+    {
+        // A session's title may be cut off or end with a command, but always has the client's address.
+        const string Suffix = ": checkpointer";
+        var isCheckpointer =
+            title.StartsWith(Prefix, StringComparison.Ordinal)
+            && title.EndsWith(Suffix, StringComparison.Ordinal)
+            && !HasClientAddress(title)
+            && !title.Contains(AutovacuumWorker, StringComparison.Ordinal);
+        if (!isCheckpointer)
+        {
+            return null;
+        }
+
+        return title.Length < Prefix.Length + Suffix.Length ? "" : title[Prefix.Length..^Suffix.Length];
+    }
+
     public static bool IsWalReceiver(string title, string clusterName) => IsProcess(title, clusterName, "walreceiver");
 
     /// <summary>

@@ -355,9 +355,21 @@ internal sealed class Postmaster : IDisposable
             return false;
         }
 
-        var since = Instant.Now(_clock);
-        return Track(tracked, singleUser ? new ServerProcess.SingleUser(pid) : new ServerProcess.Running(pid, since));
+        ServerProcess process = singleUser
+            ? new ServerProcess.SingleUser(pid)
+            : new ServerProcess.Running(pid, Instant.Now(_clock))
+            {
+                ClusterName = OptionalRead.Run(() => ReadClusterName(pid)),
+            };
+        return Track(tracked, process);
     }
+
+    /// <summary>The title needs no login, which the server of another cluster would probably refuse.</summary>
+    private static string? ReadClusterName(int postmaster) =>
+        ProcScan
+            .FindChildren(postmaster)
+            .Select(child => BackendTitle.FindClusterName(ProcScan.GetTitle(child)))
+            .FirstOrDefault(name => name is not null);
 
     /// <summary>Returns whether the process is this directory's postmaster or single-user backend.</summary>
     /// <remarks>

@@ -202,6 +202,11 @@ internal static class DataDirectoryExamples
             Given.Stopped().WithDirectory(OfAnotherCluster)
         ),
         Expect<Decision.Exit>(
+            ReasonId.ServerIsUnrelated,
+            "The server of another cluster runs in the data directory",
+            UnrelatedServerTests.CreateUnrelated()
+        ),
+        Expect<Decision.Exit>(
             ReasonId.RunningAsReplicaWithoutInitialize,
             "A running replica finds no cluster in the DCS",
             Given.Replica().WithoutLeader().WithCluster(c => c with { Initialize = null })
@@ -298,6 +303,7 @@ internal static class DataDirectoryExamples
                             Given.CreateMember("c", PostgresRole.Replica) with
                             {
                                 Tags = Tags.None with { CloneFrom = true },
+                                ReplicationState = ReplicationState.Streaming,
                             },
                         ],
                     }
