@@ -90,9 +90,10 @@ public static class ClusterExplainer
             _ when survey.LeaderPosition.IsKnown => bytes,
             _ => $"At least {bytes}",
         };
+        var cause = LocalCommits.Describe(survey) ?? "they do not wait for this successor";
         return successors.All(successor => successor.HasAllCommits)
             ? $"{amount} of WAL would be lost; acknowledged commits are protected."
-            : $"{amount} of WAL would be lost; acknowledged commits can be lost, because they do not wait for this successor.";
+            : $"{amount} of WAL would be lost; acknowledged commits can be lost, because {cause}.";
     }
 
     /// <summary>Without the leader's position the lag is a lower bound, and a lower bound of 0 says nothing.</summary>
@@ -162,8 +163,8 @@ public static class ClusterExplainer
             (not null, _) => "standby leader",
             (_, SyncMode.Off) =>
                 "leader, with asynchronous replication: a failover can lose acknowledged commits, unless you turn on synchronous_mode",
-            _ when survey.GetReport(survey.Cluster.LeaderName).Knowledge is { CommitsLocally: true } =>
-                "leader, but synchronous_commit is local or off, so commits do not wait for a standby",
+            _ when LocalCommits.Describe(survey) is { } cause =>
+                $"leader, but {cause}, so those commits do not wait for a standby",
             (_, SyncMode.Quorum) => "leader, with quorum commit",
             _ => "leader, with synchronous replication",
         };

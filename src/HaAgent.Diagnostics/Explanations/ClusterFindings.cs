@@ -37,6 +37,7 @@ public static class ClusterFindings
             .. CheckDcsRecords(survey),
             .. CheckLeader(survey),
             .. FailoverFindings.Find(survey, failover),
+            .. LocalCommits.Find(survey),
             .. EarlyTakeoverForecast.Find(survey),
             .. SlotFindings.Find(survey),
             .. MaintenanceFindings.Find(survey),

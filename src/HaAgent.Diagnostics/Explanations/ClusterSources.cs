@@ -127,6 +127,8 @@ public static class ClusterSources
         {
             _ when survey.Settings.Standby is not null => "follow the remote primary",
             _ when failover.AreCommitsProtected => "lose no acknowledged commit",
+            _ when LocalCommits.Describe(survey) is not null =>
+                "could lose acknowledged commits, because of synchronous_commit",
             { } bytes => $"could lose acknowledged commits, being asynchronous and {FormatBytes(bytes)} behind",
             null => "could lose acknowledged commits, being asynchronous",
         };

@@ -95,7 +95,7 @@ internal static class ElectionForecast
             survey.Settings.Sync.IsOn
             && SyncElection.IsExemptFromLagLimit(view, name)
             && SyncElection.CountMissingVotes(view) <= 0
-            && survey.GetReport(survey.Cluster.LeaderName).Knowledge is not { CommitsLocally: true };
+            && LocalCommits.Describe(survey) is null;
         var faults = reasons
             .Where(found => !IsExpected(view, found.Reason.Id))
             .Select(found => ConditionText.Describe(view, found.Rule, found.Reason));

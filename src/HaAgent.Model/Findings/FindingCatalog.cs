@@ -477,6 +477,12 @@ public static class FindingCatalog
     public static readonly FindingKind ArchiveSuspended = Add("archive_suspended", Restore, Shared | Decisive);
 
     /// <summary>
+    /// In a synchronous cluster, <c>synchronous_commit</c> is <c>local</c> or <c>off</c> for the server, a database or
+    /// a role. A failover can lose those commits. A session's own <c>SET</c> is not seen.
+    /// </summary>
+    public static readonly FindingKind LocalCommits = Add("commits_not_synchronous", Failover, Setup);
+
+    /// <summary>
     /// A subscription in a synchronous cluster confirms changes before a standby has them, so a failover can lose them.
     /// Run <c>ALTER SUBSCRIPTION ... SET (synchronous_commit = on)</c>.
     /// </summary>

@@ -102,6 +102,11 @@ public closed record SqlReading
         public bool HasLocalCommitOverride { get; init; }
 
         /// <summary>
+        /// The roles and databases among those, as targets of <c>ALTER</c>, such as <c>ROLE app IN DATABASE shop</c>.
+        /// </summary>
+        public ImmutableArray<string> LocalCommitTargets { get; init; } = [];
+
+        /// <summary>
         /// Whether the settings allow pg_rewind: <c>full_page_writes</c> is on, and so is <c>data_checksums</c> or
         /// <c>wal_log_hints</c>.
         /// </summary>

@@ -170,6 +170,35 @@ public class ClusterExplainerTests
         Assert.False(ClusterExplainer.Explain(survey).AreCommitsProtected);
     }
 
+    [Theory]
+    [InlineData("a")]
+    [InlineData("b")]
+    public void NamesEachRoleAndDatabase_WhoseCommitsDoNotWait(string reporter)
+    {
+        string[] targets = ["DATABASE shop", "ROLE app IN DATABASE crm"];
+        var survey = Healthy(Given.Primary().WithSyncStandbys(0, "b"));
+        Assert.True(ClusterExplainer.Explain(survey).AreCommitsProtected);
+        var reports = survey.Reports.Select(report =>
+            report with
+            {
+                Knowledge = LocalKnowledge.From(Given.Primary(), isLoopStalled: false) with
+                {
+                    LocalCommitTargets = report.Name.Value == reporter ? targets : null,
+                },
+            }
+        );
+
+        var explanation = ClusterExplainer.Explain(survey with { Reports = [.. reports] });
+
+        Assert.False(explanation.AreCommitsProtected);
+        Assert.DoesNotContain("protected", explanation.Forecast, StringComparison.Ordinal);
+        Assert.Contains(string.Join(", ", targets), explanation.Forecast, StringComparison.Ordinal);
+        var findings = explanation.Health.Findings.Where(finding => finding.Kind == FindingCatalog.LocalCommits);
+        Assert.All(targets, target =>
+            Assert.Single(findings, each => each.Command!.Contains($"ALTER {target} ", StringComparison.Ordinal))
+        );
+    }
+
     [Fact]
     public void NamesTheCause_WhenNoMemberWouldBePromoted()
     {

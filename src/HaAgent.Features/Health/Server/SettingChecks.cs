@@ -17,11 +17,10 @@ internal static class SettingChecks
         """;
 
     /// <summary>Each default <c>item</c> of a role or a database, its target for ALTER, and its sessions.</summary>
-    private const string Defaults = """
+    private const string Defaults = $"""
         pg_db_role_setting CROSS JOIN unnest(setconfig) AS item
         LEFT JOIN pg_authid r ON r.oid = setrole LEFT JOIN pg_database d ON d.oid = setdatabase,
-        COALESCE(NULLIF(concat_ws(' IN ', 'ROLE ' || quote_ident(rolname), 'DATABASE ' || quote_ident(datname)), ''),
-                 'ROLE ALL') AS target,
+        {PostgresQueries.DefaultTarget} AS target,
         concat(' AND usename = ' || quote_literal(rolname), ' AND datname = ' || quote_literal(datname)) AS sessions
         """;
 

@@ -37,6 +37,12 @@ internal static class PostgresQueries
     public const string FromLocalSubscriptions =
         "FROM pg_subscription WHERE subenabled AND lower(subsynccommit) IN ('local', 'off', 'false', 'no', '0')";
 
+    /// <summary>What a row of pg_db_role_setting applies to, as in <c>ALTER ROLE app IN DATABASE shop</c>.</summary>
+    public const string DefaultTarget = """
+        COALESCE(NULLIF(concat_ws(' IN ', 'ROLE ' || quote_ident(pg_get_userbyid(NULLIF(setrole, 0))),
+            (SELECT 'DATABASE ' || quote_ident(datname) FROM pg_database WHERE oid = setdatabase)), ''), 'ROLE ALL')
+        """;
+
     private const string HasLocalSubscription = $"EXISTS (SELECT {FromLocalSubscriptions})";
 
     /// <summary>The sessions <c>a</c> for which WAL replay is waiting, the oldest transaction first.</summary>
@@ -133,16 +139,19 @@ internal static class PostgresQueries
                (w.status = 'streaming' AND now() - w.last_msg_receipt_time
                    > NULLIF(current_setting('wal_receiver_timeout'), '0')::interval) IS TRUE,
                CASE WHEN r.in_recovery THEN (SELECT {SessionName} {FromReplayBlockers} LIMIT 1) END,
-               overrides.has_local OR {HasLocalSubscription},
+               overrides.local_targets IS NOT NULL OR {HasLocalSubscription},
                current_setting('synchronized_standby_slots', true),
                current_setting('full_page_writes') = 'on'
                    AND (current_setting('wal_log_hints') = 'on' OR current_setting('data_checksums') = 'on'),
-               NOT r.in_recovery AND EXISTS (SELECT FROM pg_stat_get_activity(NULL) WHERE wait_event = 'SyncRep')
+               NOT r.in_recovery AND EXISTS (SELECT FROM pg_stat_get_activity(NULL) WHERE wait_event = 'SyncRep'),
+               overrides.local_targets
           FROM (SELECT pg_is_in_recovery() AS in_recovery) r
          CROSS JOIN pg_control_checkpoint() c
          CROSS JOIN pg_control_recovery() m
          CROSS JOIN (SELECT count(*) > 0 AS has_any,
-                            bool_or(setconfig::text ~* 'synchronous_commit=(local|off|false|no|0)') AS has_local
+                            (json_agg(json_build_array({DefaultTarget})) FILTER (
+                                WHERE setconfig::text ~* 'synchronous_commit=(local|off|false|no|0)'
+                            ))::text AS local_targets
                        FROM pg_db_role_setting WHERE setconfig::text LIKE '%synchronous_commit=%') overrides
           LEFT JOIN pg_stat_get_wal_receiver() w ON true
           LEFT JOIN (SELECT pid, wait_event IN ('CheckpointerMain', 'CheckpointWriteDelay') AS is_idle

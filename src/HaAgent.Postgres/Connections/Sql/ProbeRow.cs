@@ -43,6 +43,7 @@ internal static class ProbeRow
             PostmasterStartTime = ReadTimestamp(row, ProbeColumn.PostmasterStartTime),
             SynchronousCommit = (string)row[ProbeColumn.SynchronousCommit]!,
             HasLocalCommitOverride = row[ProbeColumn.HasLocalCommitOverride] is true,
+            LocalCommitTargets = ReadJsonRows(row, ProbeColumn.LocalCommitTargetsJson, entry => $"{entry[0]}"),
             MeetsRewindRequirements = row[ProbeColumn.MeetsRewindRequirements] is true,
             SynchronizedStandbySlots =
             [
@@ -212,6 +213,7 @@ internal static class ProbeRow
         public const int SynchronizedStandbySlots = 25;
         public const int MeetsRewindRequirements = 26;
         public const int HasWaitingCommits = 27;
+        public const int LocalCommitTargetsJson = 28;
     }
 
     /// <summary>The positions in an element of <see cref="ProbeColumn.WalSendersJson"/>.</summary>
