@@ -7,12 +7,18 @@ namespace HaAgent.Ctl.Commands;
 /// <summary><c>drain</c>: takes a member out of service.</summary>
 internal sealed class DrainCommand : CtlCommand
 {
+    private static readonly OptionSpec AllowQuorumLoss = new(
+        ["--allow-quorum-loss"],
+        OptionKind.Flag,
+        "Drain the member even if the DCS would lose its quorum with the member's host."
+    );
+
     public override CommandSpec Spec { get; } =
         new(
             "drain",
             "Take a member out of service for maintenance of its host.",
             [CommonOptions.OptionalCluster, CommonOptions.MemberName],
-            [SwitchoverCommand.AllowSlotLoss, OperationStarter.DrainTime, .. OperationStarter.Options]
+            [SwitchoverCommand.AllowSlotLoss, AllowQuorumLoss, OperationStarter.DrainTime, .. OperationStarter.Options]
         )
         {
             Topic = CommandTopic.MemberManagement,
@@ -27,6 +33,7 @@ internal sealed class DrainCommand : CtlCommand
             new(OperationKind.Drain, args.GetFirst(CommonOptions.MemberName))
             {
                 AllowSlotLoss = args.Has(SwitchoverCommand.AllowSlotLoss),
-            }
+            },
+            args.Has(AllowQuorumLoss)
         );
 }

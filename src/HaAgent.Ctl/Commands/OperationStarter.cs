@@ -27,12 +27,18 @@ internal static class OperationStarter
 
     /// <summary>Checks, confirms, starts and follows an operation, as the <see cref="Options"/> ask.</summary>
     /// <exception cref="CtlException">The operation was refused or declined, or has failed.</exception>
-    public static Task StartAsync(ParsedArguments args, CtlContext context, OperationRequest request) =>
+    public static Task StartAsync(
+        ParsedArguments args,
+        CtlContext context,
+        OperationRequest request,
+        bool allowsQuorumLoss = false
+    ) =>
         new OperationClient(context).RunAsync(
             request with
             {
                 DrainSeconds = (int?)args.GetNumber(DrainTime) ?? request.DrainSeconds,
             },
-            args.Has(DryRunReport.Option)
+            args.Has(DryRunReport.Option),
+            allowsQuorumLoss
         );
 }

@@ -33,7 +33,11 @@ internal sealed class OperationClient(CtlContext context)
     /// <summary>Prints the checks and the plan, asks for confirmation, and starts and follows the operation.</summary>
     /// <returns>The operation as it has ended, or waits for the operator; null after a dry run.</returns>
     /// <exception cref="CtlException">The operation was refused or declined, or has failed.</exception>
-    public async Task<ClusterOperation?> RunAsync(OperationRequest request, bool isDryRun)
+    public async Task<ClusterOperation?> RunAsync(
+        OperationRequest request,
+        bool isDryRun,
+        bool allowsQuorumLoss = false
+    )
     {
         var cluster = await ReadAsync();
         var settings = ClusterConfig.From(cluster).Settings ?? HaSettings.Default;
@@ -44,7 +48,7 @@ internal sealed class OperationClient(CtlContext context)
         }
 
         var afterChecks = await _preview.RunChecksAsync(cluster, request, operation, settings);
-        await _preview.PrintPlanAsync(cluster, afterChecks, settings);
+        await _preview.PrintPlanAsync(cluster, afterChecks, settings, allowsQuorumLoss);
         if (isDryRun)
         {
             Print("This was a dry run. Nothing was changed.");

@@ -1,5 +1,6 @@
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
+using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Operations;
@@ -71,8 +72,15 @@ internal sealed class OperationPreview(CtlContext context)
     }
 
     /// <summary>Prints the warnings, the remaining steps, the interruptions and the point of no return.</summary>
-    public async Task PrintPlanAsync(ClusterState cluster, ClusterOperation operation, HaSettings settings)
+    /// <exception cref="CtlException">The DCS needs the host of the member that would be drained.</exception>
+    public async Task PrintPlanAsync(
+        ClusterState cluster,
+        ClusterOperation operation,
+        HaSettings settings,
+        bool allowsQuorumLoss = false
+    )
     {
+        var quorum = await CheckQuorumAsync(cluster, operation.Request, allowsQuorumLoss);
         var plan = OperationPlan.For(cluster, operation);
         var effects = new PlanSideEffects(cluster, operation, settings);
         var replies = await Task.WhenAll(
@@ -95,9 +103,14 @@ internal sealed class OperationPreview(CtlContext context)
         }
 
         Print(
-            steps.Exists(step => StepType.Of(step).InterruptsWrites)
-                ? "Interruption of writes: Once, usually for seconds. Clients of a managed PgBouncer only wait."
-                : "Interruption of writes: None."
+            quorum switch
+            {
+                QuorumOutcome.Lost => "Interruption of writes: For as long as the DCS server on that host is stopped.",
+                _ when steps.Exists(step => StepType.Of(step).InterruptsWrites) =>
+                    "Interruption of writes: Once, usually for seconds. Clients of a managed PgBouncer only wait.",
+                QuorumOutcome.Unknown => "Interruption of writes: Only if the DCS loses its quorum with that host.",
+                _ => "Interruption of writes: None.",
+            }
         );
         if (steps.Exists(step => step.Action == StepAction.StopCluster))
         {
@@ -105,6 +118,31 @@ internal sealed class OperationPreview(CtlContext context)
         }
 
         Print($"Point of no return: {pointOfNoReturn}");
+    }
+
+    /// <summary>Only a drain prepares the stop of a host, which may also run a server of the DCS.</summary>
+    private async Task<QuorumOutcome> CheckQuorumAsync(ClusterState cluster, OperationRequest request, bool allowsLoss)
+    {
+        if (request is not { Kind: OperationKind.Drain, Member: { } member })
+        {
+            return QuorumOutcome.Kept;
+        }
+
+        var (outcome, problem) = await DrainQuorum.CheckAsync(context, cluster, new(member));
+        if (outcome == QuorumOutcome.Lost && !allowsLoss)
+        {
+            throw Refuse(
+                request,
+                $"{problem}, which ends all writes. Repair or add a DCS server first. If the one on that host keeps running, use --allow-quorum-loss"
+            );
+        }
+
+        if (problem is not null)
+        {
+            Print($"  warning  {problem}");
+        }
+
+        return outcome;
     }
 
     private static CtlException Refuse(OperationRequest request, string cause, StepOutcome? outcome = null) =>

@@ -4,7 +4,7 @@ using HaAgent.Model.Values;
 namespace HaAgent.Diagnostics.Explanations;
 
 /// <summary>What becomes of the quorum of the DCS, from the best to the worst.</summary>
-internal enum QuorumOutcome
+public enum QuorumOutcome
 {
     Kept,
     Unknown,
@@ -12,10 +12,10 @@ internal enum QuorumOutcome
 }
 
 /// <summary>Predicts the quorum of the DCS from the servers that the members report.</summary>
-internal static class QuorumForecast
+public static class QuorumForecast
 {
-    /// <summary>Predicts the quorum after the loss of the host of a member.</summary>
-    public static QuorumOutcome Without(ClusterSurvey survey, NodeName lost)
+    /// <summary>Predicts the quorum after the loss of the hosts of members.</summary>
+    public static QuorumOutcome Without(ClusterSurvey survey, params NodeName[] lost)
     {
         var lists = survey
             .Reports.Select(report => report.Readings.DcsVoters ?? [])
@@ -63,10 +63,10 @@ internal static class QuorumForecast
                 select new NodeName(finding.Member ?? "")
             );
 
-    private static QuorumOutcome Count(List<DcsVoter> voters, NodeName lost)
+    private static QuorumOutcome Count(List<DcsVoter> voters, NodeName[] lost)
     {
         var majority = (voters.Count / 2) + 1;
-        var remaining = voters.FindAll(voter => !SharesHost(voter, lost));
+        var remaining = voters.FindAll(voter => !Array.Exists(lost, member => SharesHost(voter, member)));
 
         // A server of unknown health may still vote, so only those that are known to be down prove a loss.
         var downCount = remaining.Count(voter => voter.IsHealthy == false);
@@ -75,9 +75,9 @@ internal static class QuorumForecast
             return QuorumOutcome.Lost;
         }
 
-        // The lost host may run one of the servers whose host is unknown.
+        // Each lost host may run one of the servers whose host is unknown.
         var healthy = remaining.FindAll(voter => voter.IsHealthy == true);
-        var atRisk = healthy.Exists(voter => voter.Members is null) ? 1 : 0;
+        var atRisk = Math.Min(healthy.Count(voter => voter.Members is null), lost.Length);
         return healthy.Count - atRisk >= majority ? QuorumOutcome.Kept : QuorumOutcome.Unknown;
     }
 

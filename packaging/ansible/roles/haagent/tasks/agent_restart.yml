@@ -6,7 +6,8 @@
   block:
     - name: Take the member out of service
       ansible.builtin.shell: >-
-        {{ _haagent_ctl }} drain {{ inventory_hostname }} --dry-run && touch {{ _haagent_drain_marker }}
+        {{ _haagent_ctl }} drain {{ inventory_hostname }} --allow-quorum-loss --dry-run
+        && touch {{ _haagent_drain_marker }}
         && {{ _haagent_ctl }} drain {{ inventory_hostname }} {{ _haagent_drain_options }}
       changed_when: true
       when: _haagent_members | length > 1 and (' ' ~ inventory_hostname ~ ' is drained') not in _haagent_initial_table.stdout
