@@ -64,6 +64,53 @@ public class DivergedPrimaryTests : ClusterTestBase
         await Cluster.WaitUntilStreamingAsync(oldPrimary, LongTimeout);
     }
 
+    [Theory]
+    [InlineData("log")]
+    [InlineData(".")]
+    public async Task KeepsOwnLogs_AtRewindAndRebuild(string directory)
+    {
+        var parameters = new JsonObject
+        {
+            ["logging_collector"] = "on",
+            ["log_destination"] = "stderr,csvlog",
+            ["log_directory"] = directory,
+            ["log_filename"] = "server.log",
+        };
+        var node = await StartAsync(
+            new ClusterOptions
+            {
+                Nodes = 2,
+                LoopWaitSeconds = 1,
+                UseWitness = false,
+                DcsOverrides = new() { ["postgresql"] = new JsonObject { ["parameters"] = parameters } },
+            }
+        );
+        await node.QueryAsync("DO $$ BEGIN RAISE WARNING 'last %', 'words'; END $$");
+        await Eventually.HoldsAsync("the warning is logged", ShortTimeout, HasLastWords);
+        await Cluster.KillHostAndRevokeLeaseAsync(node);
+        await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: node);
+        await WriteInSingleUserModeAsync(node, "CREATE TABLE lost ()");
+
+        node.Start();
+        await Cluster.WaitUntilStreamingAsync(node, LongTimeout);
+        Assert.True(HasLastWords());
+
+        var markerFile = Path.Combine(node.DataDirectory, "left behind");
+        await File.WriteAllTextAsync(markerFile, "", TestContext.Current.CancellationToken);
+        Assert.Equal(200, (await node.Rest.PostAsync("/reinitialize", [])).StatusCode);
+        await Eventually.HoldsAsync("the old data directory is removed", LongTimeout, () => !File.Exists(markerFile));
+        await Cluster.WaitUntilStreamingAsync(node, LongTimeout);
+        Assert.True(HasLastWords());
+
+        bool HasLastWords() => FileHasLastWords("server.log") && FileHasLastWords("server.csv");
+
+        bool FileHasLastWords(string name)
+        {
+            var path = Path.Combine(node.DataDirectory, directory, name);
+            return File.Exists(path) && File.ReadAllText(path).Contains("last words", StringComparison.Ordinal);
+        }
+    }
+
     [Fact]
     public async Task RewindsFromIdleLeader_WhenTransactionsAreReadOnlyByDefault()
     {

@@ -207,6 +207,7 @@ internal sealed class DataDirectoryManager(ServerStorage context)
         }
 
         backlog.SaveBeforeRemoval(cancellationToken);
+        new ServerLogs(context).MoveAside();
         if (method.KeepsData && TryDiscardForReuse(backlog, method.Name))
         {
             return null;

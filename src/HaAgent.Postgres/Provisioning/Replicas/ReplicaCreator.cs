@@ -74,6 +74,7 @@ internal sealed class ReplicaCreator(
                 // The data is complete even if its programs are missing. Those of another version refuse to start it.
                 _ = await programs.SelectForDataAsync(cancellationToken);
                 backlog.Kept.ReleaseAll(); // A custom method may have copied the source's backlog.
+                new ServerLogs(context).MoveBack();
                 PgLog.ReplicaCreated(context.Log, method.Name);
                 return null;
             }

@@ -4,6 +4,7 @@ using HaAgent.Platform.Processes;
 using HaAgent.Postgres.Configuration.Reconfiguration;
 using HaAgent.Postgres.Connections.Libpq;
 using HaAgent.Postgres.Connections.Sql;
+using HaAgent.Postgres.Provisioning.Directories;
 using HaAgent.Postgres.Server.Control;
 using HaAgent.Postgres.Server.Monitoring;
 using HaAgent.Postgres.Server.Processes;
@@ -30,6 +31,7 @@ internal sealed class PgRewind(
 
     private readonly SingleUserRecovery _recovery = new(context);
     private readonly PgRewindCommand _command = new(context);
+    private readonly ServerLogs _logs = new(context);
 
     /// <summary>
     /// Performs the preparation that does not need the leader, such as crash recovery. Repeating the call has no
@@ -173,11 +175,13 @@ internal sealed class PgRewind(
             }
 
             var shared = backlog.SaveBeforeRewind(facts, RewindRelay.IsAvailable(), cancellationToken);
+            _logs.MoveAside();
             result = await _command.RunAsync(address, preparation, shared, cancellationToken);
             backlog.RestoreAfterRewind(shared);
         }
         finally
         {
+            _logs.MoveBack();
             preparation.RestoreFileModes();
         }
 
