@@ -411,6 +411,9 @@ public sealed class LocalPostgresServer : IPostgresServer, IConfigValidator, IRe
     public IEnumerable<string> FindNewLockouts(JsonObject proposed) =>
         HbaCheck.FindNewLockouts(Configuration, proposed);
 
+    public IEnumerable<string> FindHiddenChanges(JsonObject changes) =>
+        IneffectiveSettings.FindInDynamic(_context.Options, changes);
+
     public Task<RewindResult?> PrepareRewindAsync(CancellationToken cancellationToken) =>
         RunJobAndPollAsync(() => _rewind.PrepareAsync(cancellationToken));
 

@@ -43,7 +43,7 @@ internal sealed class ReloadCommand : CtlCommand
             report.Print(member, "reload", response, DescribeResponse(member, response, loopWait));
 
             // The lines after Patroni's text name the changes that have no effect.
-            if (response.Status == 202 && response.Text.Split('\n', 2) is [_, var notice])
+            foreach (var notice in response.Status == 202 ? response.Text.TrimEnd().Split('\n')[1..] : [])
             {
                 context.Log.Warning($"{member.Name}: {notice}");
             }
@@ -52,12 +52,13 @@ internal sealed class ReloadCommand : CtlCommand
         report.Finish();
     }
 
-    /// <summary>Returns the message of <c>patronictl</c> for a success; null for any other response.</summary>
+    /// <summary>Returns the message of <c>patronictl</c> for a success; null for a failure.</summary>
     private static string? DescribeResponse(Member member, MemberReply response, int loopWait) =>
         response.Status switch
         {
             202 => $"Reload request received for member {member.Name} and will be processed within {loopWait} seconds",
             200 => $"No changes to apply on member {member.Name}",
+            504 => $"The result of the reload on member {member.Name} is not known yet. Check its log",
             _ => null,
         };
 }

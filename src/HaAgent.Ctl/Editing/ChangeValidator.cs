@@ -77,6 +77,35 @@ internal static class ChangeValidator
         }
 
         WarnAboutOverriddenSettings(context, validated.Document, changes);
+        if (changes["postgresql"] is JsonObject { Count: > 0 } section)
+        {
+            await WarnAboutHiddenSettingsAsync(context, cluster, section);
+        }
+    }
+
+    /// <summary>Asks every member, because each has its own file and its own <c>ALTER SYSTEM</c> settings.</summary>
+    private static async Task WarnAboutHiddenSettingsAsync(CtlContext context, ClusterState cluster, JsonObject section)
+    {
+        var members = cluster.Members.Where(member => member.RunsHaAgent).ToList();
+        var responses = await Task.WhenAll(
+            from member in members
+            let body = new JsonObject { ["postgresql"] = section.DeepClone() }
+            select context.Api.SendAsync(HttpMethod.Post, member, "check-effect", body, MemberTimeout)
+        );
+        foreach (var (member, response) in members.Zip(responses).Where(pair => pair.Second.Status != 200))
+        {
+            var lines =
+                response.Status == 422
+                    ? response.Text.TrimEnd().Split('\n')
+                    :
+                    [
+                        $"it could not be checked whether the member overrides the change ({DescribeFailure(response)})",
+                    ];
+            foreach (var line in lines)
+            {
+                context.Log.Warning($"{member.Name}: {line}");
+            }
+        }
     }
 
     /// <summary>Returns the keys of the <c>postgresql</c> section that decide whether the agent can log in.</summary>

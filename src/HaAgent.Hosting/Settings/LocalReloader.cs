@@ -1,7 +1,9 @@
 using HaAgent.Configuration.Local;
 using HaAgent.Hosting.Logging;
+using HaAgent.Hosting.Options;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Settings.Dynamic;
+using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Runtime.Requests;
 
 namespace HaAgent.Hosting.Settings;
@@ -24,8 +26,8 @@ internal sealed class LocalReloader(SettingsSource settings, LocalConfiguration 
         var result = Results.Begin();
         try
         {
-            var previous = settings.Options.Local;
-            var reloaded = previous.Reload();
+            var previous = settings.Options;
+            var reloaded = previous.Local.Reload();
             if (reloaded is null)
             {
                 HostLog.NothingReloaded(logger);
@@ -44,7 +46,7 @@ internal sealed class LocalReloader(SettingsSource settings, LocalConfiguration 
             }
 
             // Report before the listener can move, which closes the operator's connection.
-            result.SetResult(CheckBootstrap(previous, options.Local));
+            result.SetResult(CheckChanges(previous, options));
             await (settings.Listener?.ApplyReloadedOptionsAsync(options) ?? Task.CompletedTask);
             var ignored = options.Local.Schema.FindStartupOnlyChanges(startupConfiguration.Root, options.Local.Root);
             foreach (var setting in ignored)
@@ -78,18 +80,29 @@ internal sealed class LocalReloader(SettingsSource settings, LocalConfiguration 
         await (settings.Listener?.ApplyCredentialsAsync(options) ?? Task.CompletedTask);
     }
 
-    private ReloadResult CheckBootstrap(LocalConfiguration previous, LocalConfiguration reloaded)
+    /// <summary>Names the changes that have no effect, one on each line.</summary>
+    private ReloadResult CheckChanges(AgentOptions previous, AgentOptions reloaded)
     {
+        var local = reloaded.Local;
+        var notices = IneffectiveSettings.FindInLocal(previous.Postgres, reloaded.Postgres).ToList();
+        notices.ForEach(notice => HostLog.Notice(logger, notice));
+
+        // The caller logs these.
+        notices.AddRange(local.Warnings.Except(previous.Local.Warnings));
+        notices.AddRange(
+            from setting in local.Schema.FindStartupOnlyChanges(startupConfiguration.Root, local.Root)
+            select $"{setting} has no effect until the agent is restarted."
+        );
+
         var inEffect = DynamicDocument.Parse(settings.DynamicJson) ?? [];
-        if (
-            BootstrapChange.Find(BootstrapSchema.Dcs.ReadOrDefault(previous.Root), reloaded, inEffect) is not { } change
-        )
+        var change = BootstrapChange.Find(BootstrapSchema.Dcs.ReadOrDefault(previous.Local.Root), local, inEffect);
+        if (change is not null)
         {
-            return new(HasFailed: false);
+            HostLog.BootstrapChangeIgnored(logger, change.Message);
+            notices.Add($"The rest of the file is applied. {change.Message}");
         }
 
-        HostLog.BootstrapChangeIgnored(logger, change.Message);
-        return new(HasFailed: change.ProtectsData, $"The rest of the file is applied. {change.Message}");
+        return new(change?.ProtectsData == true, notices.Count > 0 ? string.Join('\n', notices) : null);
     }
 
     private void LogReloaded(LocalConfiguration reloaded)

@@ -40,7 +40,7 @@ public class LockoutCheckTests
     [Fact]
     public async Task NeedsNoForce_WhenEveryMemberAcceptsTheRules()
     {
-        await using var leader = new FakeMemberApi((200, ""), (200, ""));
+        await using var leader = new FakeMemberApi((200, ""), (200, ""), (200, ""));
         var cluster = CreateClusterWithoutMembers();
         cluster["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", leader.Url, HaAgentField);
 

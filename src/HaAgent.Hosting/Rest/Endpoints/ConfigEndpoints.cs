@@ -40,6 +40,7 @@ internal sealed class ConfigEndpoints(
         var checks = actions.MapGroup("").WithMetadata(AccessLevel.AnyHost);
         checks.MapPost("/check-config", Check).Describe("Validate a whole or partial configuration", 200, 422);
         checks.MapPost("/check-hba", CheckHba).Describe("Find the logins that a pg_hba would lock out", 200, 422);
+        checks.MapPost("/check-effect", CheckEffect).Describe("Find the changes that this member overrides", 200, 422);
     }
 
     /// <summary>Any client may read the document, but only one that may change it sees its secrets.</summary>
@@ -151,6 +152,13 @@ internal sealed class ConfigEndpoints(
         var document = CheckedConfig.Validate(ParseRequest(request).Body).Document;
         var lockouts = string.Join("; ", validator.FindNewLockouts(document));
         return lockouts.Length == 0 ? HttpReply.Text(200, "No lockout was found") : HttpReply.Text(422, lockouts);
+    }
+
+    private HttpReply CheckEffect(HttpRequest request)
+    {
+        var changes = ParseRequest(request).Body["postgresql"] as JsonObject ?? [];
+        var hidden = string.Join('\n', validator.FindHiddenChanges(changes));
+        return hidden.Length == 0 ? HttpReply.Text(200, "No change is overridden") : HttpReply.Text(422, hidden);
     }
 
     /// <summary>

@@ -13,7 +13,7 @@ internal sealed class ReloadEndpoint(OperatorRequestDispatcher loop, ReloadResul
         routes
             .MapPost("/reload", HandleAsync)
             .WithMetadata(new EndpointInput(Query: ["wait"]))
-            .Describe("Read the local configuration again. With `wait`, report a rejected file", 202, 422);
+            .Describe("Read the local configuration again. With `wait`, report a rejected file", 202, 422, 504);
 
     private async Task<HttpReply> HandleAsync(HttpRequest request)
     {
@@ -39,7 +39,7 @@ internal sealed class ReloadEndpoint(OperatorRequestDispatcher loop, ReloadResul
         }
         catch (TimeoutException)
         {
-            return scheduled;
+            return HttpReply.Text(504, "The reload is scheduled, but its result is not known yet");
         }
     }
 }

@@ -11,4 +11,7 @@ public interface IConfigValidator
 
     /// <summary>Describes the logins that the proposed <c>pg_hba</c> would lock out.</summary>
     IEnumerable<string> FindNewLockouts(JsonObject proposed);
+
+    /// <summary>Describes the changes of the <c>postgresql</c> section that would have no effect here.</summary>
+    IEnumerable<string> FindHiddenChanges(JsonObject changes);
 }

@@ -35,6 +35,7 @@ public class StrangerTests
     [InlineData("GET", "/cluster", 200)]
     [InlineData("GET", "/config", 200)]
     [InlineData("POST", "/check-hba", 200)]
+    [InlineData("POST", "/check-effect", 200)]
     [InlineData("POST", "/failsafe", 502)]
     public async Task AnswersReadsAndOtherAgents(string method, string target, int code)
     {
