@@ -80,8 +80,8 @@ public class ChangeValidatorTests
     [InlineData(422, 1, "Error: The configuration was not changed:\nverdict\n")]
     public async Task QueriesNextMember_WhenLeaderCannotCheckParameters(int statusCode, int code, string error)
     {
-        await using var leader = new FakeMemberApi((503, ""));
-        await using var replica = new FakeMemberApi((statusCode, "verdict"));
+        await using var leader = new FakeMemberApi((503, ""), (200, ""));
+        await using var replica = new FakeMemberApi((statusCode, "verdict"), (200, ""));
         var cluster = SampleClusters.ThreeMembers();
         cluster["config"] = """{"postgresql":{"parameters":{"archive_command":"secret"}}}""";
         cluster["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", leader.Url, HaAgentField);
@@ -91,6 +91,23 @@ public class ChangeValidatorTests
 
         Assert.Equal((code, error, 1 - code), (result.ExitCode, result.Error, cluster.Writes));
         Assert.Equal("""POST /check-config {"postgresql":{"parameters":{"work_mem":"x"}}}""", leader.Requests[0]);
+    }
+
+    [Theory]
+    [InlineData(422, "n2: verdict")]
+    [InlineData(404, "n2: it could not be checked whether")]
+    public async Task Warns_WhenAReplicaMayOverrideTheChange(int statusCode, string warning)
+    {
+        await using var leader = new FakeMemberApi((200, ""), (200, ""));
+        await using var replica = new FakeMemberApi((statusCode, "verdict"));
+        var cluster = SampleClusters.ThreeMembers();
+        cluster["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", leader.Url, HaAgentField);
+        cluster["members/n2"] = SampleClusters.ReplicaMemberJson("10.0.0.3", replica.Url, extraFields: HaAgentField);
+
+        var result = await new InProcessCtl(cluster).RunAsync("edit-config", "batman", "--force", "-p", "work_mem=9MB");
+
+        Assert.Equal((0, 1), (result.ExitCode, cluster.Writes));
+        Assert.Contains(warning, result.Error, Ordinal);
     }
 
     [Fact]

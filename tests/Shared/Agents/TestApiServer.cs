@@ -206,6 +206,8 @@ internal sealed class TestApiServer : IAsyncDisposable
     {
         public IEnumerable<string> FindNewLockouts(JsonObject proposed) => [];
 
+        public IEnumerable<string> FindHiddenChanges(JsonObject changes) => [];
+
         public void AllowWalLoss() { }
 
         public Task<ErrorMessage?> CheckProgramsAsync(Upstream source, CancellationToken cancellationToken) =>
