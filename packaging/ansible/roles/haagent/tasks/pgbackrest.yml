@@ -20,5 +20,7 @@
     mode: "0640"
     # Settings that cannot reach the repository must not replace working ones.
     validate: pgbackrest --config=%s repo-ls
+  environment: # pgBackRest 2.59 refuses root. Older versions ignore the variable, but would refuse the option.
+    PGBACKREST_ALLOW_ROOT: "y"
   diff: false
   when: _haagent_is_member
