@@ -36,8 +36,8 @@ internal sealed class ConsoleConnection(SqlAddress address, UserCredentials user
     /// <summary>Whether the last <see cref="ReconnectAsync"/> has succeeded, and is recent.</summary>
     public bool IsRecent => Instant.Now(clock) < _reconnectAt;
 
-    /// <summary>The message of the last error that a command was allowed to have; null if there was none.</summary>
-    public string? LastHarmlessError { get; private set; }
+    /// <summary>The messages of the errors that the last commands were allowed to have, and have had.</summary>
+    public IReadOnlyList<string> HarmlessErrors { get; private set; } = [];
 
     /// <summary>Replaces the connection. If the login times out, the old one stays open.</summary>
     /// <remarks>A suspended pooler responds only on the console connections that it already has.</remarks>
@@ -173,6 +173,7 @@ internal sealed class ConsoleConnection(SqlAddress address, UserCredentials user
         CancellationToken cancellationToken
     )
     {
+        HarmlessErrors = [];
         while (true)
         {
             try
@@ -185,7 +186,7 @@ internal sealed class ConsoleConnection(SqlAddress address, UserCredentials user
             catch (PostgresException e)
                 when (harmlessErrors.Any(text => e.MessageText.Contains(text, StringComparison.Ordinal)))
             {
-                LastHarmlessError = e.MessageText;
+                HarmlessErrors = [.. HarmlessErrors, e.MessageText];
             }
         }
     }

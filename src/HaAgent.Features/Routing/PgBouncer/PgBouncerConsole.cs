@@ -107,7 +107,7 @@ public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, T
                 [Paused, "admin db", "admin access"],
                 cancellationToken
             );
-            _wasPaused = _connection.LastHarmlessError == Paused;
+            _wasPaused = _connection.HarmlessErrors.Contains(Paused);
         }
 
         return _wasPaused;
@@ -253,17 +253,25 @@ public sealed class PgBouncerConsole(SqlAddress address, UserCredentials user, T
     }
 
     /// <summary>Reloads the configuration, and resumes the given databases as <see cref="ResumeAsync"/> does.</summary>
+    /// <returns>
+    /// False if PgBouncer, from 1.25 on, reports a faulty configuration or TLS file. It may have loaded the databases
+    /// nevertheless.
+    /// </returns>
     /// <remarks>
     /// After a reload that changes a database, the next client login opens a server connection, even during a pause.
     /// PgBouncer then closes that connection, counts it as failed, and opens no other for
     /// <c>server_login_retry</c>. It handles no login between commands that arrive in one write.
     /// </remarks>
-    public Task ReloadAsync(IEnumerable<string> resumedDatabases, CancellationToken cancellationToken) =>
-        _connection.ExecuteAsync(
+    public async Task<bool> ReloadAsync(IEnumerable<string> resumedDatabases, CancellationToken cancellationToken)
+    {
+        const string Failed = "RELOAD failed";
+        await _connection.ExecuteAsync(
             ["RELOAD", .. ForEach("RESUME", resumedDatabases)],
-            HarmlessResumeErrors,
+            [Failed, .. HarmlessResumeErrors],
             cancellationToken
         );
+        return !_connection.HarmlessErrors.Any(error => error.StartsWith(Failed, StringComparison.Ordinal));
+    }
 
     /// <inheritdoc cref="ConsoleConnection.DisposeAsync"/>
     public ValueTask DisposeAsync() => _connection.DisposeAsync();

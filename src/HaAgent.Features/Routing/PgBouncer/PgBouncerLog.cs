@@ -36,6 +36,14 @@ internal static partial class PgBouncerLog
     public static partial void KeepsConnections(ILogger logger, string database);
 
     [LoggerMessage(
+        EventId = 7008,
+        Level = LogLevel.Warning,
+        Message = "PgBouncer at {Pooler} stays in service, but reports an error in its configuration or TLS files. "
+            + "Correct the error that its log names, or it will not start again"
+    )]
+    public static partial void ReloadFailed(ILogger logger, SqlAddress pooler);
+
+    [LoggerMessage(
         EventId = 7005,
         Level = LogLevel.Warning,
         Message = "Paused PgBouncer at {Pooler}, because the server at {Server} is down or cut off"

@@ -27,6 +27,7 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
     private readonly RepeatFilter _problems = new();
     private Instant _mayReloadAt;
     private bool _hasFileChanged;
+    private bool _hasReloadFailed;
     private bool _mayUseFormerLeader;
     private bool _hasRestoredSettings;
     private TakeoverStage _takeover;
@@ -162,31 +163,13 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
         var isOutdated = isFallbackUnverified || FindOutdatedEntry(target, entries, databases) is not null;
         if (_hasFileChanged || (isOutdated && context.Now >= _mayReloadAt))
         {
-            // The databases must be resumed together with the reload; see PgBouncerConsole.ReloadAsync.
-            var resumed = await FindPausedByFormerLeaderAsync(target, databases, cancellationToken);
-            var afterOutage = Outage.DueDatabases;
-            await _console.ReloadAsync(resumed.Union(afterOutage), cancellationToken);
-            if (afterOutage is not [])
-            {
-                await Outage.FinishAsync();
-            }
-
-            _hasFileChanged = false;
-            _mayReloadAt = context.Now + ReloadRetryInterval;
-
-            // A database from the fallback entry has no name in the file. Only its move shows that it follows the
-            // leader.
-            var before = databases.Select(database => (database.Name, database.Server));
-            databases = await _console.GetDatabasesAsync(cancellationToken);
-            var moved = databases.ExceptBy(before, database => (database.Name, database.Server));
-            _following.UnionWith(entries.Concat(moved.Select(database => database.Name)));
+            databases = await ReloadAsync(target, entries, databases, cancellationToken);
         }
 
-        // A reload succeeds even if PgBouncer does not read this file, so check its effect.
+        // A reload can succeed without reading this file, and can fail after it has read it, so check its effect.
         if (FindOutdatedEntry(target, entries, databases) is { } entry)
         {
-            return $"PgBouncer at {address} has not loaded the database {entry} from {options.DatabasesFile}. "
-                + "Check that pgbouncer.ini includes this file, and has no later entry with that name";
+            return DescribeOutdatedEntry(entry);
         }
 
         _mayReloadAt = Instant.Zero;
@@ -209,6 +192,39 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
         }
 
         return null;
+    }
+
+    /// <summary>Reloads the pooler, and returns its databases as they are afterward.</summary>
+    private async Task<IReadOnlyList<PooledDatabase>> ReloadAsync(
+        PoolerTarget target,
+        IReadOnlyList<string> entries,
+        IReadOnlyList<PooledDatabase> databases,
+        CancellationToken cancellationToken
+    )
+    {
+        // The databases must be resumed together with the reload; see PgBouncerConsole.ReloadAsync.
+        var resumed = await FindPausedByFormerLeaderAsync(target, databases, cancellationToken);
+        var afterOutage = Outage.DueDatabases;
+        _hasReloadFailed = !await _console.ReloadAsync(resumed.Union(afterOutage), cancellationToken);
+        if (afterOutage is not [])
+        {
+            await Outage.FinishAsync();
+        }
+
+        _hasFileChanged = false;
+        _mayReloadAt = context.Now + ReloadRetryInterval;
+
+        // A database from the fallback entry has no name in the file. Only its move shows that it follows the leader.
+        var before = databases.Select(database => (database.Name, database.Server));
+        databases = await _console.GetDatabasesAsync(cancellationToken);
+        var moved = databases.ExceptBy(before, database => (database.Name, database.Server));
+        _following.UnionWith(entries.Concat(moved.Select(database => database.Name)));
+        if (_hasReloadFailed && FindOutdatedEntry(target, entries, databases) is null)
+        {
+            PgBouncerLog.ReloadFailed(context.Logger, address);
+        }
+
+        return databases;
     }
 
     /// <summary>
@@ -267,14 +283,32 @@ internal sealed class PoolerRepointer(PoolerContext context, PgBouncerOptions op
         }
     }
 
-    private static string? FindOutdatedEntry(
+    private string? FindOutdatedEntry(
         PoolerTarget target,
         IReadOnlyList<string> entries,
         IReadOnlyList<PooledDatabase> databases
-    ) =>
-        entries
-            .Except(databases.Where(database => database.Server == target.Server).Select(database => database.Name))
-            .FirstOrDefault(name => name != PgBouncerDatabasesFile.Fallback);
+    )
+    {
+        var current = databases
+            .Where(database => database.Server == target.Server)
+            .Select(database => database.Name)
+            .ToList();
+
+        // Only the databases that are in use show whether a failed reload has loaded the fallback entry. One that
+        // points elsewhere may have a fixed server, unless it has followed the leader before or no other one does.
+        var others = databases.Select(database => database.Name).Except(current);
+        var isFallbackOutdated = _hasReloadFailed && others.Any(name => current is [] || _following.Contains(name));
+        return entries
+            .Except(current)
+            .FirstOrDefault(name => name != PgBouncerDatabasesFile.Fallback || isFallbackOutdated);
+    }
+
+    private string DescribeOutdatedEntry(string entry) =>
+        _hasReloadFailed
+            ? $"PgBouncer at {address} may not have loaded the database {entry}, because its reload has failed. "
+                + "Correct the error that PgBouncer's log names"
+            : $"PgBouncer at {address} has not loaded the database {entry} from {options.DatabasesFile}. "
+                + "Check that pgbouncer.ini includes this file, and has no later entry with that name";
 
     private void Report(string? problem)
     {
