@@ -259,7 +259,7 @@ public sealed class ExternalChangeTests : IAsyncLifetime
     {
         var status = await EtcdCtl.RunAsync(_etcd.Hosts, "endpoint", "status", "--write-out", "json");
         var version = (string)JsonNode.Parse(status)![0]!["Status"]!["version"]!;
-        Assert.SkipWhen(EtcdVersions.GetWarning(version) is null, $"etcd {version} does not have the lease bug.");
+        Assert.SkipUnless(EtcdVersions.RevokesLeasesEarly(version), $"etcd {version} does not have the lease bug.");
         await Eventually.HoldsAsync(
             "the notice",
             EtcdTestAgent.WaitTimeout,

@@ -179,5 +179,5 @@ public class LogMessageTests : ClusterTestBase
         node.ReadLog()
             .Where(entry => entry.Level is not ("DEBUG" or "INFO"))
             .Where(entry => !SetupFindings.Any(kind => entry.IsFinding(kind)))
-            .Where(entry => !entry.Is(LogId.DcsNotice, "etcd-io/etcd#15247"));
+            .Where(entry => !entry.Is(LogId.DcsNotice, "etcd-io/etcd#"));
 }

@@ -48,7 +48,7 @@ internal sealed class SimCluster
                     !plan.HasDedicatedEtcdHosts && i < hosts.Length ? hosts[i] : new SimHost(world, $"etcd{i + 1}")
                 ),
         ];
-        Etcd = new(world, EtcdHosts) { Version = plan.HasOldEtcd ? "3.5.9" : "3.5.17", IsConsul = plan.HasConsul };
+        Etcd = new(world, EtcdHosts) { Version = plan.HasOldEtcd ? "3.5.9" : "3.5.29", IsConsul = plan.HasConsul };
         Consul = plan.HasConsul ? new(Etcd, plan.ConsulConsistency) : null;
         Kubernetes = plan.HasKubernetes ? new(Etcd, usesEndpoints: plan.HasDedicatedEtcdHosts) : null;
         KeyMirror = Kubernetes is null ? null : new SimKeyMirror(Kubernetes, Prefix);

@@ -55,7 +55,7 @@ internal sealed class SimEtcd
     /// <summary>
     /// The version that the members report. Versions before 3.4.31 and 3.5.13 may revoke leases early.
     /// </summary>
-    public string Version { get; set; } = "3.5.17";
+    public string Version { get; set; } = "3.5.29";
 
     /// <summary>
     /// True if the members act as the servers of a simulated Consul. They then differ from etcd in the timers of
@@ -87,7 +87,7 @@ internal sealed class SimEtcd
     /// True if a deposed Raft leader can still confirm keepalives and revoke leases that were renewed through the new
     /// leader (etcd-io/etcd#15247).
     /// </summary>
-    public bool HasStaleLeaderLeaseBug => EtcdVersions.GetWarning(Version) is not null;
+    public bool HasStaleLeaderLeaseBug => EtcdVersions.RevokesLeasesEarly(Version);
 
     /// <summary>
     /// The Raft leader with the highest term, or null. This member may be partitioned from the others.

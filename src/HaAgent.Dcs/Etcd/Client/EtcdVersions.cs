@@ -4,22 +4,39 @@ namespace HaAgent.Dcs.Etcd.Client;
 internal static class EtcdVersions
 {
     /// <summary>
-    /// Returns a warning for an affected version; null if the version is unaffected or cannot be parsed.
+    /// Returns a warning that names the gravest bug of a version; null if it has none or cannot be parsed.
     /// </summary>
     public static string? GetWarning(string version)
     {
-        const string EarlyRevocation = "may revoke a lease before its TTL has elapsed (etcd-io/etcd#15247)";
-        return (Version.TryParse(version.Split('-')[0], out var parsed) ? parsed : null) switch
+        if (Parse(version) is not { } parsed)
         {
-            { Major: 3, Minor: 5, Build: <= 2 } => Describe(
+            return null;
+        }
+
+        var defect = parsed switch
+        {
+            { Major: 3, Minor: 5, Build: <= 2 } =>
                 "may lose committed writes on a member that is killed under load (etcd-io/etcd#13766)",
-                "3.5.13"
-            ),
-            { Major: 3, Minor: 5, Build: < 13 } => Describe(EarlyRevocation, "3.5.13"),
-            { } old when old < new Version(3, 4, 31) => Describe(EarlyRevocation, "3.4.31"),
-            _ => null,
+            _ when RevokesLeasesEarly(version) => "may revoke a lease before its TTL has elapsed (etcd-io/etcd#15247)",
+            _ => "may answer a read with stale data after a member has stalled (etcd-io/etcd#20418)",
+        };
+        var firstFixed = parsed switch
+        {
+            { Major: 3, Minor: 5 } => new Version(3, 5, 28),
+            { Major: 3, Minor: 6 } => new Version(3, 6, 9),
+            _ => new Version(3, 4, 42),
         };
 
-        string Describe(string defect, string fixedIn) => $"etcd {version} {defect}. Upgrade to {fixedIn} or later";
+        // The first fixed releases show the member list only to root.
+        var recommended = new Version(firstFixed.Major, firstFixed.Minor, firstFixed.Build + 1);
+        return parsed < firstFixed ? $"etcd {version} {defect}. Upgrade to {recommended} or later" : null;
     }
+
+    /// <summary>Returns whether a deposed etcd leader of this version can revoke leases (etcd-io/etcd#15247).</summary>
+    public static bool RevokesLeasesEarly(string version) =>
+        Parse(version) is { } parsed
+        && (parsed < new Version(3, 4, 31) || parsed is { Major: 3, Minor: 5, Build: < 13 });
+
+    private static Version? Parse(string version) =>
+        Version.TryParse(version.Split('-')[0], out var parsed) ? parsed : null;
 }
