@@ -43,6 +43,7 @@ internal static partial class KnownServerMessages
         "shutting down",
         "shutting down due to startup process failure",
         "shutting down because restart_after_crash is off",
+        "shutting down because \"restart_after_crash\" is off",
         "abnormal database system shutdown",
         "aborting startup due to startup process failure",
         "server process (PID #) was terminated by signal #:",
@@ -90,9 +91,11 @@ internal static partial class KnownServerMessages
         "pg_hba.conf was not reloaded",
         // Checkpoints, recovery and archiving
         "checkpoint starting:",
+        "checkpoint complete:",
         "checkpoint complete: wrote # buffers",
         "checkpoint complete: wrote # buffers (#%); # WAL file(s) added, # removed, # recycled; write=# s, sync=# s, total=# s;",
         "restartpoint starting:",
+        "restartpoint complete:",
         "restartpoint complete: wrote # buffers",
         "recovery restart point at #",
         "checkpoints are occurring too frequently (# seconds apart)",
@@ -178,11 +181,13 @@ internal static partial class KnownServerMessages
         "could not write to log file",
         "could not write block",
         "could not read block",
+        "could not read blocks",
         "could not read from file",
         "could not fsync file",
         "could not fdatasync file",
         "could not access status of transaction",
         "invalid page in block",
+        "# invalid pages among blocks",
         "page verification failed,",
         "missing chunk number",
         "out of memory",
@@ -262,6 +267,7 @@ internal static partial class KnownServerMessages
     {
         var words = message.TrimEnd().Split(' ');
         var template = TemplatesByFirstWord[words[0]]
+            .Concat(TemplatesByFirstWord["#"])
             .Where(known => known.Length <= words.Length && known.Zip(words, Matches).All(matches => matches))
             .MaxBy(known => (known.Length, !known.Contains("*")));
         if (template is null)

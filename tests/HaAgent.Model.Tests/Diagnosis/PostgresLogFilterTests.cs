@@ -19,6 +19,9 @@ public class PostgresLogFilterTests
     [InlineData("hunter2@hunter2 LOG:  shutting down", "LOG:  shutting down")]
     [InlineData("FATAL:  role \"hunter2\" does not exist", "FATAL:  role <masked> does not exist")]
     [InlineData("LOG:  duration: 1.5 ms  execute hunter2: SELECT 1", "LOG:  duration: 1.5 ms <masked>")]
+    [InlineData("ERROR:  2 invalid pages among blocks 1..2", "ERROR:  2 invalid pages among blocks <masked>")]
+    [InlineData("ERROR:  could not read blocks 1..2 in file", "ERROR:  could not read blocks <masked>")]
+    [InlineData("LOG:  checkpoint complete: time: wrote 3 buffers", "LOG:  checkpoint complete: <masked>")]
     [InlineData("LOG:  00000: redo starts at 0/3000028", "LOG:  redo starts at 0/3000028")]
     [InlineData(
         "LOG:  server process (PID 42) was terminated by signal 9: Killed",

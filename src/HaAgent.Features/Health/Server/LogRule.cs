@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using HaAgent.Model.Findings;
 using static HaAgent.Model.Findings.FindingCatalog;
 
@@ -18,8 +19,11 @@ internal enum LogCondition
 
 /// <summary>Classifies log messages. Only messages in English are recognized.</summary>
 /// <param name="Cause">The public text, which contains no part of the message.</param>
-/// <param name="Phrases">A message matches if it contains one of them, counting from its severity label.</param>
-internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string Cause, params string[] Phrases)
+/// <param name="Phrases">
+/// A message matches if it contains one of them, counting from its severity label. <c>#</c> stands for the number with
+/// which an error begins.
+/// </param>
+internal sealed partial record LogRule(LogCondition Condition, FindingKind Kind, string Cause, params string[] Phrases)
 {
     /// <summary>The first match wins, so specific rules come before general ones.</summary>
     public static readonly LogRule[] All =
@@ -27,7 +31,12 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
         Stalled(WalUnusable, "the upstream server has removed WAL that this replica needs", "has already been removed"),
         Stalled(WalUnusable, "the data belongs to another cluster", "system identifier differs"),
         Stalled(ServerError, "the upstream server refuses to stream", "could not start WAL streaming"),
-        Stalled(ServerError, "the WAL receiver cannot connect", "could not connect to the primary server"),
+        Stalled(
+            ServerError,
+            "the WAL receiver cannot connect",
+            "could not connect to the primary server",
+            "FATAL:  streaming replication receiver" // Since PostgreSQL 18, its quoted name precedes the phrase.
+        ),
         Stalled(ServerError, "restore_command fails", "FATAL:  could not restore file"),
         Stalled(WalUnusable, "the replica's history differs from the leader's", "forked off current", "not a child of"),
         Stalled(
@@ -44,10 +53,20 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
             QueriesFailing,
             "a statement has met a corrupt or missing data file",
             "ERROR:  invalid page in block",
+            "ERROR:  # invalid pages among blocks",
             "ERROR:  could not read block",
             "ERROR:  could not open file \"base/",
             "ERROR:  missing chunk number",
             "ERROR:  could not access status of transaction",
+            // PostgreSQL 19 names the file instead.
+            "ERROR:  could not open file \"pg_xact/",
+            "ERROR:  could not open file \"pg_multixact/",
+            "ERROR:  could not open file \"pg_subtrans/",
+            "ERROR:  could not open file \"pg_commit_ts/",
+            "ERROR:  could not read from file \"pg_xact/",
+            "ERROR:  could not read from file \"pg_multixact/",
+            "ERROR:  could not read from file \"pg_subtrans/",
+            "ERROR:  could not read from file \"pg_commit_ts/",
             "contains unexpected zero page"
         ),
         Once(ServerCrashed, "a server process was killed, as by the OOM killer", ") was terminated by signal 9"),
@@ -73,6 +92,7 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
             "TLS handshakes keep failing",
             "tlsv1 alert",
             "sslv3 alert",
+            "tls alert", // OpenSSL 3.2 has renamed "sslv3" to "ssl/tls", and OpenSSL 4 to "tls".
             "certificate verify failed"
         ),
         Repeated(QueriesFailing, "clients keep trying to write in read-only sessions", "in a read-only transaction"),
@@ -114,6 +134,7 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
     /// <remarks>Quoted text is ignored, because it can be a client's input.</remarks>
     public bool Matches(string message)
     {
+        message = LeadingNumber().Replace(message, "ERROR:  #");
         var start = message.IndexOf('"', StringComparison.Ordinal);
         var end = message.LastIndexOf('"');
 
@@ -134,6 +155,9 @@ internal sealed record LogRule(LogCondition Condition, FindingKind Kind, string 
             _ when Kind == ServerCrashed => "Check the host's memory and disks.",
             _ => "Remove the cause that PostgreSQL's log names.",
         };
+
+    [GeneratedRegex(@"\AERROR:  [0-9]+")]
+    private static partial Regex LeadingNumber();
 
     private static LogRule Stalled(FindingKind kind, string cause, params string[] phrases) =>
         new(LogCondition.NotStreaming, kind, cause, phrases);

@@ -27,6 +27,13 @@ public class LogClassifierTests
     [InlineData("LOG:  00000: statement: SELECT 'PANIC:  x'", 50, "")]
     [InlineData("3/7,0,ERROR,42501,\"permission denied for table t\",,,,,,\"SELECT 'PANIC:  '\"", 5, "queries_failing")]
     [InlineData("""{"error_severity":"ERROR","message":"could not open file \"base/5/9\""}""", 1, "queries_failing")]
+    [InlineData("ERROR:  12 invalid pages among blocks 3..14 of relation \"base/5/9\"", 1, "queries_failing")]
+    [InlineData("LOG:  zeroing out 2 invalid pages among blocks 1..2 of relation \"base/5/9\"", 50, "")]
+    [InlineData("ERROR:  could not open file \"pg_xact/0000\": No such file or directory", 1, "queries_failing")]
+    [InlineData("ERROR:  could not read from file \"pg_multixact/members/0000\" at offset 0", 1, "queries_failing")]
+    [InlineData("LOG:  could not accept SSL connection: sslv3 alert certificate expired", 5, "logins_refused")]
+    [InlineData("LOG:  could not accept SSL connection: ssl/tls alert certificate expired", 5, "logins_refused")]
+    [InlineData("LOG:  could not accept SSL connection: tls alert certificate expired", 5, "logins_refused")]
     [InlineData(PrevLink, 50, "")]
     public void ClassifiesTheMessagesOfARunningServer(string message, int count, string expected)
     {
@@ -60,13 +67,15 @@ public class LogClassifierTests
         Assert.Equal(("logins_refused", ""), (GetIds(afterSeconds: 19), GetIds(afterSeconds: 20)));
     }
 
-    [Fact]
-    public void AdvisesNoReinit_WhileTheReplicaCannotConnectOrStreamsAgain()
+    [Theory]
+    [InlineData("")]
+    [InlineData("streaming replication receiver \"demo\" ")]
+    public void AdvisesNoReinit_WhileTheReplicaCannotConnectOrStreamsAgain(string subject)
     {
         Add(PrevLink, 3, [LogCondition.NotStreaming]);
         Assert.Equal("wal_unusable", GetIds(afterSeconds: 0));
 
-        Add("FATAL:  could not connect to the primary server: timeout expired", 3, [LogCondition.NotStreaming]);
+        Add($"FATAL:  {subject}could not connect to the primary server: timeout", 3, [LogCondition.NotStreaming]);
         Assert.Equal("server_error", GetIds(afterSeconds: 0));
 
         Add("", 0, Healthy);
