@@ -17,10 +17,11 @@
     backup: "{{ 'haproxy' not in _haagent_host.applied }}"
   notify: Reload HAProxy
 
-# PGDG's package sets the mode of this directory to 0700 at each boot.
-- name: Let the agent reach HAProxy's socket
+# PGDG's package sets the mode of this directory to 0700 at each boot, and its owner to haproxy. The master process runs
+# as root, but SELinux does not let it override the permissions.
+- name: Let HAProxy create its socket, and the agent reach it
   ansible.builtin.copy:
-    content: "a+ /var/lib/haproxy - - - - user:postgres:--x,mask::r-x\n"
+    content: "a+ /var/lib/haproxy - - - - user:root:rwx,user:postgres:--x,mask::rwx\n"
     dest: /etc/tmpfiles.d/haproxy_haagent.conf
     mode: "0644"
     validate: systemd-tmpfiles --create %s
