@@ -23,3 +23,11 @@
     name: "{{ _haagent_packages }}"
     # That repository has etcd.
     enablerepo: "{{ ['pgdg-rhel*-extras'] if haagent_pgdg | bool else [] }}"
+  register: _haagent_dnf
+  failed_when: _haagent_dnf is failed and 'nothing provides libssh2' not in _haagent_dnf.msg | default('')
+
+- name: Check that pgBackRest has found libssh2
+  ansible.builtin.assert:
+    that: "'nothing provides libssh2' not in _haagent_dnf.msg | default('')"
+    fail_msg: pgBackRest needs libssh2, which is in EPEL. Enable EPEL on this host, and run the playbook again.
+    quiet: true
