@@ -11,6 +11,7 @@ image:
 replicas: 3
 
 # Keeps the cluster's state in Endpoints, or else in ConfigMaps. It cannot change after the installation.
+# Set it to false if you only have the role "admin" or "edit" of the namespace, which cannot write Endpoints.
 useEndpoints: true
 
 # The name of the database, and of its owner, that the first start creates.

@@ -1,8 +1,9 @@
 #!/bin/bash
 # Usage: prepare.sh RELEASE REPLICAS endpoints|configmaps passwords|"" DNS_NAMES|""
 #
-# Runs before each installation, upgrade and rollback. It refuses an unsafe removal of members, and creates the Secrets
-# that are missing. A template cannot do either, because a tool that only renders the chart shows it no existing object.
+# Runs before each installation, upgrade and rollback. It refuses an unsafe removal of members, and creates the missing
+# objects that must outlive the release. A template cannot do either, because a tool that only renders the chart shows it
+# no existing object.
 source "${0%/*}/common.sh"
 umask 077
 cd /tmp
@@ -25,6 +26,21 @@ create_secret() {
       metadata: {name: $name, labels: {"app.kubernetes.io/name": "haagent", "cluster-name": $release}}}' |
     call_api "$core/secrets" --header 'Content-Type: application/json' --data @- --output /dev/null
   echo "Created the Secret $release-$1"
+}
+
+# Kubernetes may delete Endpoints that have no Service, and always deletes them together with their Service. These
+# Services are therefore no part of the release: an uninstallation, a rollback or a pruning would erase the state.
+protect_state() {
+  local name service
+  for name in "$release"-{config,sync,failover}; do
+    service=$(find_object "$core/services" "$name")
+    [[ -z $service ]] || continue
+    # The members can do without it, so an exhausted quota must not prevent an upgrade.
+    jq --null-input --arg release "$release" --arg name "$name" '{spec: {clusterIP: "None"},
+        metadata: {name: $name, labels: {"app.kubernetes.io/name": "haagent", "cluster-name": $release}}}' |
+      call_api "$core/services" --header 'Content-Type: application/json' --data @- --output /dev/null ||
+      echo "Warning: could not create the Service $name. Check the namespace's quota of Services." >&2
+  done
 }
 
 patch_certificate() {
@@ -129,5 +145,6 @@ present=$(jq '.spec.replicas // 0' <<<"$members")
 state=$(find_object "$core/$3" "$release-config")
 
 [[ -z $state ]] || ((wanted == 0 || wanted >= present)) || check_removal
+[[ $3 != endpoints ]] || protect_state
 [[ -z $4 ]] || create_passwords
 [[ -z $5 ]] || create_certificate "$5"

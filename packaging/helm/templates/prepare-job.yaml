@@ -25,6 +25,10 @@ metadata: {{- $metadata }}
 rules:
   - {apiGroups: [""], resources: [pods, {{ $resource }}], verbs: [list, watch]}
   - {apiGroups: [apps], resources: [statefulsets], resourceNames: ["{{ $name }}"], verbs: [list]}
+  {{- if .Values.useEndpoints }}
+  - {apiGroups: [""], resources: [services], resourceNames: [{{ $name }}-config, {{ $name }}-sync, {{ $name }}-failover], verbs: [list]}
+  - {apiGroups: [""], resources: [services], verbs: [create]}
+  {{- end }}
   {{- if not .Values.existingSecret }}
   - {apiGroups: [""], resources: [persistentvolumeclaims], resourceNames: [data-{{ $name }}-0], verbs: [list]}
   - {apiGroups: [""], resources: [secrets], resourceNames: [{{ $name }}-passwords], verbs: [list]}

@@ -212,7 +212,7 @@ public sealed class HelmChartTests(KubernetesCluster cluster)
 
             helm get values db --output yaml >values.yaml
             helm uninstall db
-            kubectl delete persistentvolumeclaims,endpoints,configmaps -l app.kubernetes.io/name=haagent,cluster-name=db
+            kubectl delete pvc,services,endpoints,configmaps -l app.kubernetes.io/name=haagent,cluster-name=db
             kubectl delete secret db-passwords
             deploy --values values.yaml --values - <<<'localConfig: {bootstrap: {replaces_source: true, method: pgbackrest,
               pgbackrest: {command: pgbackrest --stanza=db restore, keep_existing_recovery_conf: true, no_params: true}}}'

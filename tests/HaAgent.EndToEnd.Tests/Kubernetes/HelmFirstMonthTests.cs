@@ -138,7 +138,7 @@ public sealed class HelmFirstMonthTests(FirstMonthRelease fixture) : IClassFixtu
             """
             rm running
             helm uninstall db
-            kubectl delete persistentvolumeclaims,endpoints,configmaps -l app.kubernetes.io/name=haagent,cluster-name=db
+            kubectl delete pvc,services,endpoints,configmaps -l app.kubernetes.io/name=haagent,cluster-name=db
             kubectl delete secrets db-passwords db-ca db-tls
             is_empty() { [[ -z $(kubectl get all,secrets,endpoints,networkpolicies --output name | grep /db) ]]; }
             eventually is_empty

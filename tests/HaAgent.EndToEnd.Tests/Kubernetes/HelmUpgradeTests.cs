@@ -14,6 +14,9 @@ public sealed class HelmUpgradeTests(KubernetesCluster cluster)
         hash_secrets db-{passwords,ca,tls}
         """;
 
+    private const string DescribeState =
+        "kubectl get services/db-{config,sync,failover} endpoints/db-{config,sync} --output 'jsonpath={..uid}'";
+
     [Fact(Explicit = true)]
     public async Task KeepsRowsAndSecrets()
     {
@@ -45,6 +48,11 @@ public sealed class HelmUpgradeTests(KubernetesCluster cluster)
 
         await AssertMembersReportAsync(release, current);
         Assert.Equal(secrets, await release.RunAsync(DescribeSecrets));
+
+        // Kubernetes deletes Endpoints together with their Service.
+        var state = await release.RunAsync(DescribeState);
+        await release.RunAsync("rm running; helm uninstall db --wait");
+        Assert.Equal(state, await release.RunAsync(DescribeState));
     }
 
     private static async Task AssertMembersReportAsync(HelmRelease release, string version)

@@ -13,6 +13,7 @@ namespace HaAgent.Dcs.Kubernetes.Storage;
 internal sealed class ObjectStore(ApiConnection connection, Random random)
 {
     /// <summary>A starting controller manager deletes Endpoints without a Service, unless they have this.</summary>
+    /// <remarks>Kubernetes plans to remove that exemption, so the Helm chart also creates the Services.</remarks>
     private const string KeepAnnotation = "control-plane.alpha.kubernetes.io/leader";
 
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(20);
