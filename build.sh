@@ -214,6 +214,7 @@ find_missing_packages() {
     'test-kubernetes '*) need_linker && need_cluster && need_kubernetes_tools ;;
     'demo '*) need_demo "$@" ;;
     'screenshot '*) need_linker && need_cluster && need_browser && need pgbackrest pgbackrest ;;
+    'test-newest '*) need_cluster && need_test_tools && need patchelf patchelf ;;
     'publish '* | 'sim '[1-9][0-9][0-9][0-9]*) need_linker ;;
     'test --all '* | 'e2e '* | 'postgres '* | 'soak '* | 'bench '*) need_linker && need_cluster && need_test_tools ;;&
     'test --all '* | 'e2e '* | 'soak compare '*) need nftables nft ;;&

@@ -29,6 +29,7 @@ jobs:
           - test --all --part integration --part newest-etcd
           - test --all --part end-to-end
           - test --all --part newest-postgresql
+          - test --all --part newest-programs
           - test --all --part mutants
           - test --all --part simulation
           - test-deployments

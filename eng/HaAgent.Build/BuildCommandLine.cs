@@ -77,6 +77,8 @@ internal static class BuildCommandLine
                 "Test the files in artifacts/packages, and a release with a throwaway key. Needs root and micromamba.",
                 suites.PackagesAsync
             ),
+            CreateVerb("test-newest", "Test with Debian's newest PostgreSQL, PgBouncer and pgBackRest.")
+                .WithAction(_ => suites.NewestProgramsAsync()),
             CreateVerb("docs", "Build the documentation site into artifacts/site.")
                 .WithAction(_ => DocumentationSite.BuildAsync(cancellation)),
             CreateVerb("generate", "Regenerate the reference pages, the manual page, and the JSON and OpenAPI schemas.")

@@ -3,7 +3,7 @@ using HaAgent.Build.Processes;
 
 namespace HaAgent.Build.Servers;
 
-/// <summary>Provides the supported major versions of PostgreSQL, and a pgBackRest for the newer ones.</summary>
+/// <summary>Provides the supported major versions of PostgreSQL, and newer versions of its tools.</summary>
 internal static class PostgresVersions
 {
     /// <summary>Newer versions are not on conda-forge yet, and come from Debian unstable or experimental.</summary>
@@ -49,20 +49,27 @@ internal static class PostgresVersions
     /// <exception cref="BuildException">A download failed.</exception>
     public static async Task<Dictionary<string, string>> GetUpgradeEnvironmentAsync(CancellationToken cancellation)
     {
-        const string PgBackRest = "usr/bin/pgbackrest";
-
         // All versions come from one source, because pg_upgrade can fail if the old one has a later minor release.
         var old = await DownloadAsync(Supported.LastOrDefault(IsInstalled, 17), cancellation);
         var postgres = await DownloadAsync(18, cancellation);
-        var prefix = Path.Join(Downloads, "pgbackrest");
-        await DownloadOnceAsync(prefix, () => UnpackAsync("pgbackrest", prefix, PgBackRest, cancellation));
         return new()
         {
             ["HAAGENT_TEST_UPGRADE_FROM_BIN"] = old.BinDirectory,
             ["HAAGENT_TEST_PG17_BIN"] = (await DownloadAsync(17, cancellation)).BinDirectory,
             ["HAAGENT_TEST_PG18_BIN"] = postgres.BinDirectory,
-            ["HAAGENT_TEST_PG18_PGBACKREST"] = Path.Join(prefix, PgBackRest),
+            ["HAAGENT_TEST_PG18_PGBACKREST"] = await GetNewestAsync(NewestPrograms.PgBackRest, cancellation),
         };
+    }
+
+    /// <summary>Downloads a program from Debian unstable once, and returns its path.</summary>
+    /// <param name="program">The path of the executable in the package of the same name.</param>
+    /// <exception cref="BuildException">The download failed.</exception>
+    public static async Task<string> GetNewestAsync(string program, CancellationToken cancellation)
+    {
+        var package = Path.GetFileName(program);
+        var prefix = Path.Join(Downloads, package);
+        await DownloadOnceAsync(prefix, () => UnpackAsync(package, prefix, program, cancellation));
+        return Path.Join(prefix, program);
     }
 
     public static async Task DownloadOnceAsync(string prefix, Func<Task> download)

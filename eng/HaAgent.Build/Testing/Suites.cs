@@ -172,6 +172,36 @@ internal static class Suites
         return suite.WithVariable(EarlierBuild.Variable, earlier ?? "");
     }
 
+    /// <summary>
+    /// Returns the tests that depend on the version of PgBouncer or pgBackRest, or on the wording of PostgreSQL's log.
+    /// </summary>
+    /// <param name="environment">The result of <see cref="NewestPrograms.GetEnvironmentAsync"/>.</param>
+    public static IReadOnlyList<TestSuite> WithNewestPrograms(IReadOnlyDictionary<string, string> environment)
+    {
+        return
+        [
+            Select(Postgres, "PgBackRestTests"),
+            Select(Features, "PgBouncer", "Backup", "RealLogMessageTests"),
+            Select(
+                EndToEnd,
+                "PgBouncer",
+                "DoctorPoolerTests",
+                "DoctorLogTests",
+                "BackupTests",
+                "BackupValidationTests",
+                "DeltaRestoreTests"
+            ),
+        ];
+
+        // Each part is the name of a class or of a namespace.
+        TestSuite Select(TestSuite suite, params string[] parts) =>
+            suite.WithArguments(parts.SelectMany(part => new[] { "-method", $"*.{part}.*" })) with
+            {
+                Name = $"{suite.Name}-newest",
+                Environment = suite.Environment.SetItems(environment),
+            };
+    }
+
     /// <summary>Returns a suite that also tests the amd64 <c>.deb</c> files in <c>artifacts/packages</c>.</summary>
     private static TestSuite WithPackages(TestSuite suite) => suite.WithVariable("HAAGENT_PACKAGES", Paths.Packages);
 

@@ -29,6 +29,16 @@ internal sealed class TestRunner(TestSummary summary, SavedResults saved, Cancel
         }
     }
 
+    /// <summary>Runs one suite at a time, so that their servers do not compete for CPU time.</summary>
+    /// <exception cref="BuildException">A suite has no test that matches its filter.</exception>
+    public async Task RunInTurnAsync(IEnumerable<TestSuite> suites)
+    {
+        foreach (var suite in suites)
+        {
+            await RunAsync(suite);
+        }
+    }
+
     /// <summary>
     /// Returns the cause of a failure that the suite's report does not show, such as a timeout, or null.
     /// </summary>

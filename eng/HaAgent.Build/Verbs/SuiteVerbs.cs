@@ -103,6 +103,14 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
         return await BuildAndRunAsync([Suites.Dcs.WithServer(etcd)], selection);
     }
 
+    public async Task<int> NewestProgramsAsync()
+    {
+        var suites = Suites.WithNewestPrograms(await NewestPrograms.GetEnvironmentAsync(cancellation));
+        await DotNet.BuildWithProgressAsync([.. suites.Select(suite => suite.Directory)], cancellation);
+        await new TestRunner(_summary, _newResults, cancellation).RunInTurnAsync(suites);
+        return _summary.Print();
+    }
+
     /// <summary>Runs the tests that depend on the PostgreSQL version against each of the given versions.</summary>
     /// <param name="majors">The major versions. Empty selects all supported versions.</param>
     public async Task<int> PostgresAsync(IReadOnlyList<int> majors)

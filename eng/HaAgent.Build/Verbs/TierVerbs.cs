@@ -30,7 +30,18 @@ internal sealed class TierVerbs(string tier, bool resumes, CancellationToken can
 
     /// <summary>The steps that <c>--part</c> can select.</summary>
     public static string[] Parts { get; } =
-    ["lint", "unit", "integration", "newest-etcd", "end-to-end", "newest-postgresql", "mutants", "simulation", "docs"];
+    [
+        "lint",
+        "unit",
+        "integration",
+        "newest-etcd",
+        "end-to-end",
+        "newest-postgresql",
+        "newest-programs",
+        "mutants",
+        "simulation",
+        "docs",
+    ];
 
     public Task<int> LintAsync()
     {
@@ -96,6 +107,7 @@ internal sealed class TierVerbs(string tier, bool resumes, CancellationToken can
         Add("newest-etcd", after: ["integration"], TestNewestEtcdAsync);
         Add("end-to-end", after: ["newest-etcd", "publish"], TestClustersAsync);
         Add("newest-postgresql", after: ["end-to-end"], TestNewestPostgresAsync);
+        Add("newest-programs", after: ["newest-postgresql"], TestNewestProgramsAsync);
 
         Add("publish", after: ["build"], () => NativePrograms.EnsureCurrentAsync(idlePriority: true, cancellation));
         Add("mutants", after: ["publish"], TestMutantsAsync);
@@ -142,6 +154,15 @@ internal sealed class TierVerbs(string tier, bool resumes, CancellationToken can
         if (await _summary.SkipIfUnavailableAsync("newest PostgreSQL", download) is { } postgres)
         {
             await CreateRunner("newest-postgresql").RunAsync(Suites.PostgresCompatibility.WithPostgres(postgres));
+        }
+    }
+
+    private async Task TestNewestProgramsAsync()
+    {
+        var download = NewestPrograms.GetEnvironmentAsync(cancellation);
+        if (await _summary.SkipIfUnavailableAsync("newest PgBouncer and pgBackRest", download) is { } environment)
+        {
+            await CreateRunner("newest-programs").RunInTurnAsync(Suites.WithNewestPrograms(environment));
         }
     }
 
