@@ -114,19 +114,26 @@ internal sealed class RestoredServer(ServerSettings context, BackupTool tool, Pr
     /// <param name="missedTarget">The cause and the remedy if the WAL has ended too early.</param>
     public StepFailedException DescribeExit(string missedTarget)
     {
+        const string IncompleteBackup = "WAL that the backup needs is missing or damaged; use another backup";
         var cause = server.Log switch
         {
             var log when log.Contains("Tablespace/CREATE", StringComparison.Ordinal) =>
                 "the creation of a tablespace cannot be replayed; choose an earlier target, or a later backup",
             var log when log.Contains("could not restore file", StringComparison.Ordinal) =>
                 "the WAL archive cannot be read; if the file in the log is damaged, only a target before it can be restored",
-            var log when log.Contains("recovery ended before", StringComparison.Ordinal) => missedTarget,
-            var log when IncompleteBackupMessages.Any(log.Contains) =>
-                "WAL that the backup needs is missing or damaged; use another backup",
+            var log when log.Contains("recovery ended before", StringComparison.Ordinal) => IsBackupUnfinished(log)
+                ? IncompleteBackup
+                : missedTarget,
+            var log when IncompleteBackupMessages.Any(log.Contains) => IncompleteBackup,
             _ => "the restored server does not start",
         };
         var lines = server.Log.Split('\n').Where(line => !line.Contains("restored log file", StringComparison.Ordinal));
         return new(cause, CredentialMask.MaskCredentials(LogExcerpt.Quote(lines)));
+
+        // PostgreSQL reports a missed target first, even if no target could be reached. It logs both lines since 17.
+        static bool IsBackupUnfinished(string log) =>
+            log.Contains("starting backup recovery", StringComparison.Ordinal)
+            && !log.Contains("completed backup recovery", StringComparison.Ordinal);
     }
 
     private static string GetLinks(string data) => Path.Join(data, "pg_tblspc");
