@@ -44,9 +44,13 @@ public class DoctorPoolerTests : DoctorTestBase
         await pooler.RunAsync("PAUSE");
         await FollowPoolerAdviceAsync(await ExpectAsync(@"critical pooler_paused .*\d is paused"), "pooler_paused");
 
-        await pooler.RunAsync("SUSPEND");
-        Assert.Equal("no", (await WaitForCauseAsync("pooler_paused")).GetAnswer("writes"));
-        pooler.Process.Send(Signal.User2);
+        // PgBouncer 1.26 has removed this command.
+        if (await pooler.GetVersionAsync() < new Version(1, 26))
+        {
+            await pooler.RunAsync("SUSPEND");
+            Assert.Equal("no", (await WaitForCauseAsync("pooler_paused")).GetAnswer("writes"));
+            pooler.Process.Send(Signal.User2);
+        }
 
         await pooler.RunAsync("DISABLE app");
         await FollowPoolerAdviceAsync(await ExpectAsync("critical pooler_paused .*app is disabled"), "pooler_paused");
@@ -71,6 +75,10 @@ public class DoctorPoolerTests : DoctorTestBase
         var directory = Path.Join(Cluster.RootDirectory, "p");
         var password = node.Configuration.SuperuserPassword;
         await using var pooler = await PgBouncerServer.StartAsync(directory, password, "default_pool_size = 1");
+        Assert.SkipWhen(
+            await pooler.GetVersionAsync() >= new Version(1, 26),
+            "Since PgBouncer 1.26, a client cannot leave a pooled connection read-only."
+        );
         PgBouncerServer.Configure(node, PgBouncerServer.BuildSection(pooler, [pooler]));
         await Cluster.StartAgentsAsync();
         await ExpectAsync();

@@ -8,10 +8,8 @@ namespace HaAgent.EndToEnd.Tests.PgBouncer;
 /// <summary>Since PgBouncer 1.25, <c>RELOAD</c> reports a faulty file, whether or not it has had an effect.</summary>
 public class FailedReloadTests : PoolerTestBase
 {
-    private const string FaultySetting = "server_lifetime = typo\n";
-
     [Theory]
-    [InlineData(PgBouncerServer.Database, FaultySetting)]
+    [InlineData(PgBouncerServer.Database, "server_lifetime = typo\n")]
     [InlineData("*", "client_tls_sslmode = allow\nclient_tls_key_file = /missing\nclient_tls_cert_file = /missing\n")]
     public async Task KeepsThePoolerInService_WhenItHasLoadedTheNewLeader(string entry, string fault)
     {
@@ -36,7 +34,7 @@ public class FailedReloadTests : PoolerTestBase
         var (leader, replica, pooler) = await StartWithEntryAsync(entry);
         Assert.SkipUnless(await ReportsFailedReloadsAsync(pooler), "This test needs PgBouncer 1.25.");
         var settings = await File.ReadAllTextAsync(pooler.ConfigurationFile);
-        await File.WriteAllTextAsync(pooler.ConfigurationFile, $"[pgbouncer]\n{FaultySetting}{settings}");
+        await File.WriteAllTextAsync(pooler.ConfigurationFile, $"a syntax error\n{settings}");
 
         await SwitchOverAndWaitAsync(leader, replica);
 
@@ -51,7 +49,7 @@ public class FailedReloadTests : PoolerTestBase
     }
 
     private static async Task<bool> ReportsFailedReloadsAsync(PgBouncerServer pooler) =>
-        Version.Parse((await pooler.RunAsync("SHOW VERSION"))[0]["version"].Split(' ', '-')[1]) >= new Version(1, 25);
+        await pooler.GetVersionAsync() >= new Version(1, 25);
 
     private static Task WaitForStatusAsync(TestNode node, int status) =>
         Eventually.HoldsAsync($"/pgbouncer returns {status}", LongTimeout, async () =>

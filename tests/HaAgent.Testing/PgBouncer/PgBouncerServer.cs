@@ -163,6 +163,9 @@ public sealed class PgBouncerServer : IAsyncDisposable
         return [.. lines.Skip(1).Select(values => lines[0].Zip(values).ToDictionary())];
     }
 
+    public async Task<Version> GetVersionAsync() =>
+        Version.Parse((await RunAsync("SHOW VERSION"))[0]["version"].Split(' ', '-')[1]);
+
     /// <summary>Returns the port to which a database points, and whether the database is paused.</summary>
     public async Task<(int Port, bool IsPaused)> GetDatabaseAsync(string name = Database)
     {

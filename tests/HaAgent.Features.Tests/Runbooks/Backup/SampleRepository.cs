@@ -242,9 +242,9 @@ internal sealed class SampleRepository(TestServer primary, TestServer empty) : I
             var options = $"--pg1-path={data} --set={label} --target-timeline={Timeline} --archive-mode=off";
             if (await RunAsync($"rm -rf {data}; {PgBackRest} {options} restore") is { ExitCode: 0 })
             {
-                var result = await RunAsync(
-                    $"echo '{CountRows}' | {PostgresInstallation.BinDirectory}/postgres --single -D {data} postgres"
-                );
+                // In single-user mode, newer versions fail an archive recovery with hot_standby.
+                var postgres = $"{PostgresInstallation.BinDirectory}/postgres --single -c hot_standby=off";
+                var result = await RunAsync($"echo '{CountRows}' | {postgres} -D {data} postgres");
                 var count = Regex.Match(result.Out, "count = \"([0-9]+)\"");
                 return count.Success ? int.Parse(count.Groups[1].Value, CultureInfo.InvariantCulture) : 0;
             }
