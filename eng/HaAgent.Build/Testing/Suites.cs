@@ -199,6 +199,7 @@ internal static class Suites
             {
                 Name = $"{suite.Name}-newest",
                 Environment = suite.Environment.SetItems(environment),
+                Timeout = TimeSpan.FromMinutes(45),
             };
     }
 
