@@ -47,7 +47,7 @@ public sealed record LocalKnowledge(
     /// <summary>Whether this leader must wait before its next fast exchange of a stalled standby.</summary>
     public bool IsFastExchangeSpent { get; init; }
 
-    /// <summary><see cref="SqlReading.Answered.LocalCommitTargets"/>; null if the server could not be queried.</summary>
+    /// <summary><see cref="SqlReading.Answered.LocalCommitTargets"/>; null without an SQL probe.</summary>
     public IReadOnlyList<string>? LocalCommitTargets { get; init; }
 
     /// <summary>Extracts the knowledge from a view. This is a pure function, which any thread may call.</summary>

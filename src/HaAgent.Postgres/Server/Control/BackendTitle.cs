@@ -40,7 +40,7 @@ internal static class BackendTitle
     public static bool IsCheckpointer(string title, string clusterName) =>
         IsProcess(title, clusterName, "checkpointer");
 
-    /// <summary>Returns the <c>cluster_name</c> in a checkpointer's title, which may be empty; otherwise null.</summary>
+    /// <summary>Returns the <c>cluster_name</c> in a checkpointer's title, possibly empty; otherwise null.</summary>
     public static string? FindClusterName(string title)
     {
         // A session's title may be cut off or end with a command, but always has the client's address.
