@@ -112,6 +112,35 @@ internal sealed class ConfigFileBackups(PostgresOptions options)
             IsInDataDirectory(setting.File) || restored.Contains(setting.File);
     }
 
+    /// <summary>
+    /// Supplies the files and directories that a base backup does not contain, if the operator has taken it, or if the
+    /// configuration directory is lost.
+    /// </summary>
+    public void CompleteSeededFiles(PostgresEffectiveConfiguration configuration, Action<string> warn)
+    {
+        var isBackup = File.Exists(Path.Combine(options.DataDirectory, "backup_label"));
+        var layout = new ConfigLayoutValidator(options);
+        var hasNoFiles =
+            options.ConfigDirectory != options.DataDirectory
+            && !File.Exists(configuration.ConfPath)
+            && !File.Exists(Path.ChangeExtension(configuration.ConfPath, ".base.conf"));
+        if (isBackup && hasNoFiles)
+        {
+            AdaptAfterBaseBackup(configuration, warn);
+        }
+        else if (isBackup || hasNoFiles)
+        {
+            // A rewind also leaves backup_label, so these may be this member's own paths and addresses.
+            RestoreMissing(configuration);
+            CreateIncludedDirectories(ConfReader.Read(layout.GetBaseFilePath(configuration)), warn);
+            var copied = ConfReader.Read(layout.GetBaseFilePath(configuration));
+            if (copied.Exists(setting => setting.IsBrokenInclude() && IsInDataDirectory(setting.File)))
+            {
+                AdaptAfterBaseBackup(configuration, warn);
+            }
+        }
+    }
+
     /// <summary>Returns the content of the configuration files, keyed by path.</summary>
     public Dictionary<string, string> ReadCurrentFiles(PostgresEffectiveConfiguration configuration) =>
         GetFileNames(configuration)
@@ -179,10 +208,7 @@ internal sealed class ConfigFileBackups(PostgresOptions options)
         foreach (var include in copied.Where(setting => setting.Name == "include_dir" && setting.IsBrokenInclude()))
         {
             var directory = ConfReader.GetIncludePath(include);
-            if (
-                !Path.IsPathRooted(include.Value)
-                && directory.StartsWith(options.ConfigDirectory + "/", StringComparison.Ordinal)
-            )
+            if (directory.StartsWith(options.ConfigDirectory + "/", StringComparison.Ordinal))
             {
                 Directory.CreateDirectory(directory);
                 warn(

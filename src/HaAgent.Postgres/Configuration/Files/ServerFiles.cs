@@ -98,6 +98,7 @@ internal sealed class ServerFiles(
         var previousPasswords = written.Contents.GetValueOrDefault(options.PassFile);
         written.Contents.Clear();
         var configuration = plan.Configuration;
+        backups.CompleteSeededFiles(configuration, warn);
         var parameters = new SortedDictionary<string, string>(plan.Parameters.Values, StringComparer.OrdinalIgnoreCase);
         if (PostgresVersion.OfDataDirectory(options.DataDirectory).Has(PostgresCapability.OptionalWaitEvents))
         {

@@ -113,6 +113,31 @@ public sealed class DebianLayoutTests : IAsyncDisposable
         Assert.Equal("7s", await b.QueryAsync("SHOW deadlock_timeout"));
     }
 
+    [Theory]
+    [Slow]
+    [InlineData("conf.d", true)]
+    [InlineData("", true)]
+    [InlineData("", false)]
+    public async Task StartsSeededMember_WhenConfigurationFilesAreMissing(string missing, bool hasBackupLabel)
+    {
+        await using var a = await CreateClusterAsync("a");
+        await a.StartAsync(asPrimary: true);
+        await a.QueryAsync("CREATE ROLE replicator REPLICATION LOGIN PASSWORD 'repl:se\\cret'");
+        await using var b = await a.StartReplicaAsync("b", UseDebianLayout(a.RootDirectory, "b"));
+        await b.StopAsync();
+        if (hasBackupLabel)
+        {
+            var label = Path.Combine(b.Options.DataDirectory, "backup_label");
+            File.Move(label + ".old", label);
+        }
+
+        Directory.Delete(Path.Combine(b.Options.ConfigDirectory, missing), recursive: true);
+        await b.StartAsync(asPrimary: false, a.Upstream);
+
+        Assert.Equal(b.Options.DataDirectory, await b.QueryAsync("SHOW data_directory"));
+        Assert.True(Directory.Exists(Path.Combine(b.Options.ConfigDirectory, "conf.d")));
+    }
+
     [Fact]
     public async Task Warns_WhenDebianWouldStartServerAtBoot()
     {
