@@ -95,7 +95,9 @@ internal sealed class EditConfigCommand : CtlCommand
     {
         var cluster = await context.Dcs.ReadAsync();
         var stored = cluster.Config
-            ?? throw new CtlException($"The config key does not exist in the cluster {context.ClusterName}");
+            ?? throw new CtlException(
+                $"The config key does not exist in the cluster {context.ClusterName}. Check the name, and start an agent, which writes the key even if its server cannot start."
+            );
 
         var before = StoredConfig.Parse(stored);
         var after = await EditAsync(context, args, before);

@@ -153,7 +153,10 @@ public class EditConfigCommandTests
     {
         var result = await new InProcessCtl().RunAsync("edit-config", "nowhere", "-s", "ttl=30");
         Assert.Equal(
-            (1, "Error: The config key does not exist in the cluster nowhere\n"),
+            (
+                1,
+                "Error: The config key does not exist in the cluster nowhere. Check the name, and start an agent, which writes the key even if its server cannot start.\n"
+            ),
             (result.ExitCode, result.Error)
         );
     }

@@ -4,6 +4,7 @@ using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Handover;
 using HaAgent.Core.State.Lease;
+using HaAgent.Model.Cluster;
 using static HaAgent.Core.Decisions.Decision;
 
 namespace HaAgent.Core.Rules.Server;
@@ -20,7 +21,7 @@ internal static class KeyRepairRules
         ),
         new(
             "G70",
-            "Restore a dynamic configuration that the DCS has lost, and clear a request that a rollback brought back.",
+            "Write the dynamic configuration if the DCS has none, and clear a request that a rollback brought back.",
             RepairKeys
         ),
         new("G80", "Delete a leader key that no member has held for one ttl.", DeleteOrphanedLeaderKey),
@@ -78,9 +79,27 @@ internal static class KeyRepairRules
         // the chance to write first, because it might know that the pause has already ended.
         var isPausedWithoutLeader = view.IsLeaderlessForTtl() && view.IsPaused();
         var mayRestoreWithoutLock = isPausedWithoutLeader && view.State.Dcs.HasJoined && cluster.Initialize != "";
-        return view.HoldsLock() || mayRestoreWithoutLock
+        return view.HoldsLock() || mayRestoreWithoutLock || NeedsConfigToStart(view, cluster)
             ? new WriteConfig(cluster.ConfigVersion, ReasonId.RestoringConfig)
             : null;
+    }
+
+    /// <summary>
+    /// A server that cannot start never gets the lock, and the operator needs <c>/config</c> to correct the cause. If
+    /// other members are known, one of them gets a ttl to become the leader and to write its own configuration.
+    /// </summary>
+    private static bool NeedsConfigToStart(NodeView view, ClusterState cluster)
+    {
+        var hasFailedToStart = view.State.Server.LastStartFailure is not null;
+        if (!hasFailedToStart || cluster.Config is not null || !cluster.HasValidInitialize || !view.IsLeaderless())
+        {
+            return false;
+        }
+
+        var isOnlyMember =
+            cluster.Members.All(member => member.Name == view.Self)
+            && view.State.Data.Record.KnownMembers.All(member => member.Name == view.Self);
+        return isOnlyMember || view.IsLeaderlessForTtl();
     }
 
     private static Decision? RepairAfterRollback(NodeView view)

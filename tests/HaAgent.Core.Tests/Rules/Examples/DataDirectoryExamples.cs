@@ -238,6 +238,15 @@ internal static class DataDirectoryExamples
         ),
         Expect<Decision.WriteConfig>(
             ReasonId.RestoringConfig,
+            "The only server cannot start, and /config is missing",
+            Given
+                .Replica()
+                .WithoutLeader()
+                .WithState(s => s.With(new() { LastStartFailure = new(Given.Now, "could not map shared memory") }))
+                .WithCluster(c => c with { Config = null, Members = [] })
+        ),
+        Expect<Decision.WriteConfig>(
+            ReasonId.RestoringConfig,
             "During a pause without a leader, /config is missing",
             Given
                 .Replica()
