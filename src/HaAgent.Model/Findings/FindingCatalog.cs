@@ -161,7 +161,7 @@ public static class FindingCatalog
     public static readonly FindingKind WorkStalled = Add("work_stalled", Failover);
 
     /// <summary>
-    /// A synchronous standby confirms no WAL, or <c>synchronous_mode_strict</c> is on and there is no standby.
+    /// A synchronous standby confirms no WAL, or commits wait for one that is missing.
     /// </summary>
     public static readonly FindingKind CommitsBlocked = Add("commits_blocked", Writes, Shared);
 

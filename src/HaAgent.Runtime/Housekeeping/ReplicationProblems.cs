@@ -41,6 +41,16 @@ internal static class ReplicationProblems
             return AskOperator(view, CommitsBlocked, Cause, Waits.StrictMode, view.Self);
         }
 
+        if (UnmanagedStandbys.BlockCommits(view) && !isPlanned)
+        {
+            return CommitsBlocked.Critical(
+                "commits are blocked: a standby in synchronous_standby_names is missing or confirms no WAL",
+                $"synchronous_standby_names is '{view.Sql()?.SynchronousStandbyNames}'",
+                "Start that standby, and point it at this server. If it is gone, remove it from the parameter.",
+                command: null
+            );
+        }
+
         return view.HasLease() && view.State.Housekeeping.StandbyShortfall is { } shortfall
             ? ReportSenders(NoSyncStandby, shortfall)
             : null;

@@ -83,7 +83,7 @@ internal sealed class StatusPublisher(
             // that this server lacks.
             IsUnsafeForReads = PublishedState.IsUnsafeForReads(view with { Dcs = _lastSnapshot ?? view.Dcs }),
             IsServerUnrelated = view.IsRunningUnrelatedServer(),
-            AreCommitsBlocked = SyncPolicy.AreCommitsBlocked(view) == true,
+            AreCommitsBlocked = SyncPolicy.AreCommitsBlocked(view) == true || UnmanagedStandbys.BlockCommits(view),
             Settings = view.Settings,
             LeaseTerms = view.LeaseTerms,
             Cluster = view.Cluster,

@@ -208,6 +208,16 @@ internal sealed class CheckRunner(
     private SourceReading ReadWriteProbe(CheckContext context)
     {
         var name = context.Status.Name;
+
+        // The probe commits nothing, so it does not notice a missing standby.
+        var doCommitsWait = context.Faults.Any(fault =>
+            fault.Kind == FindingCatalog.CommitsBlocked || fault.Kind == FindingCatalog.CommitsWaiting
+        );
+        if (doCommitsWait || context.Status.AreCommitsBlocked)
+        {
+            return NotObserved.Failed($"commits on {name} wait for a synchronous standby", "Check the standbys.");
+        }
+
         return getWriteProbePassedAt() is { } time
             ? Observation.Create($"{name} passed its write probe", Instant.Now(clock) - time, MaxWriteProbeAge)
             : NotObserved.Failed(

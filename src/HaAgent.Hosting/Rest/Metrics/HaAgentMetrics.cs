@@ -43,7 +43,7 @@ internal static class HaAgentMetrics
         );
         metrics.WriteGauge(
             "haagent_commits_delayed",
-            "Value is 1 while commits wait because no synchronous standby is left, and strict mode is on.",
+            "Value is 1 while commits wait because no synchronous standby is left.",
             status?.AreCommitsBlocked == true ? 1 : 0
         );
         metrics.WriteGauge(

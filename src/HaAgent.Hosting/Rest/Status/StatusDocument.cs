@@ -93,7 +93,7 @@ internal static class StatusDocument
             [PeerStatusParser.WalReceiverHungKey] = JsonText.Flag(node.Sql is { IsWalReceiverHung: true }),
             [PeerStatusParser.ReplayBlockerKey] = node.Sql?.ReplayBlocker,
             ["commits_wait"] = status.AreCommitsBlocked
-                ? "no synchronous standby is available to acknowledge commits, and synchronous_mode_strict is on"
+                ? "no synchronous standby is available to acknowledge commits"
                 : null,
             ["replica_created"] = status.View is { } view ? HasCreatedReplica(view) : null,
             ["copied_bytes"] = node.Reading.CopiedBytes?.Value,
