@@ -33,6 +33,11 @@ internal static class RunningServerImport
             root["bootstrap"]!["dcs"]![SyncSchema.Mode.Key] = false;
         }
 
+        if (!server.Slots.IsEmpty)
+        {
+            root["bootstrap"]!["dcs"]!["slots"] = new JsonObject(server.Slots.Select(DescribeSlot));
+        }
+
         if (server.Scope is { } scope)
         {
             root["scope"] = scope;
@@ -65,6 +70,19 @@ internal static class RunningServerImport
             + ":"
             + server.Settings["port"];
     }
+
+    private static KeyValuePair<string, JsonNode?> DescribeSlot(PermanentSlot slot) =>
+        new(
+            slot.Name,
+            slot.Plugin is null
+                ? new JsonObject { ["type"] = "physical" }
+                : new JsonObject
+                {
+                    ["type"] = "logical",
+                    ["database"] = slot.Database,
+                    ["plugin"] = slot.Plugin,
+                }
+        );
 
     /// <summary>Supplies the user and the password if the DSN lacks them. May prompt for the password.</summary>
     private static void AddCredentials(

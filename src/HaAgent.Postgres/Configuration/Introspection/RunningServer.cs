@@ -32,6 +32,9 @@ public sealed record RunningServer(
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
 
+    /// <summary>The replication slots that a failover would lose unless they are configured as permanent.</summary>
+    public ImmutableArray<PermanentSlot> Slots { get; init; } = [];
+
     public string DataDirectory => Settings["data_directory"];
 
     /// <summary>
@@ -71,6 +74,7 @@ public sealed record RunningServer(
             var version = await session.QueryAsync(PostgresQueries.VersionNumber);
             var settings = await session.QueryAsync(PostgresQueries.ConfiguredSettings);
             var onlyUser = await session.QueryValueAsync(PostgresQueries.ReplicationUsers);
+            var slots = await session.QueryAsync(PostgresQueries.SlotsToKeep);
             var values = settings.ToImmutableSortedDictionary(
                 row => (string)row[0]!,
                 row => row[1] as string ?? "",
@@ -81,7 +85,13 @@ public sealed record RunningServer(
                 values,
                 onlyUser as string,
                 FindBinDirectory(values["data_directory"])
-            );
+            )
+            {
+                Slots =
+                [
+                    .. slots.Select(row => new PermanentSlot((string)row[0]!, row[1] as string, row[2] as string)),
+                ],
+            };
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException)
         {

@@ -202,6 +202,16 @@ internal static class PostgresQueries
                        'max_worker_processes', 'track_commit_timestamp', 'wal_log_hints', 'wal_keep_size')
         """;
 
+    /// <summary>
+    /// The usable slots, without those that PostgreSQL synchronizes itself or needs for a subscription's initial copy.
+    /// </summary>
+    public const string SlotsToKeep = """
+        SELECT slot_name::text, database::text, plugin::text FROM pg_replication_slots s
+         WHERE NOT temporary AND wal_status IS DISTINCT FROM 'lost' AND slot_name !~ '^pg_([0-9]+_sync_|conflict_)'
+           AND to_json(s)->>'failover' IS DISTINCT FROM 'true'
+         ORDER BY 1
+        """;
+
     public const string ReplicationUsers = """
         SELECT rolname::text FROM pg_roles WHERE rolreplication AND rolcanlogin AND NOT rolsuper
         """;
