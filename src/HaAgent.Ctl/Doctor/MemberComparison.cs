@@ -81,7 +81,7 @@ internal static partial class MemberComparison
                     "; ",
                     values.Select(value => $"{PrintableText.Excerpt(value.Key)} on {string.Join(", ", value)}")
                 ),
-                "Remove it from the local files and from ALTER SYSTEM. If it is needed, set it for the cluster.",
+                "Set it for the cluster, and remove it from the local files and from ALTER SYSTEM. If it holds a secret, copy it to each member instead.",
                 command: null
             );
     }

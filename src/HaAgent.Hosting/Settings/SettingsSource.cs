@@ -36,6 +36,7 @@ internal sealed class SettingsSource : ISettingsSource
     private readonly LocalReloader _reloader;
     private readonly AdvicePlatform _platform;
     private readonly DataOrigin _origin;
+    private readonly Adoption? _adoption;
     private AgentOptions _options;
     private CheckedConfig _dynamic;
 
@@ -84,7 +85,9 @@ internal sealed class SettingsSource : ISettingsSource
 
         // The cached configuration of the former cluster would turn a new standby cluster into a second primary.
         var cached = _origin.IsNewStandbyCluster ? null : ReadCache();
+        _adoption = _origin.IsNewToAgents() && !_origin.IsNewStandbyCluster ? new Adoption(options) : null;
         NewClusterObstacle = _origin.FindCacheConflict(cached)
+            ?? _adoption?.Obstacle
             ?? (_origin.IsNewToAgents() ? NewClusterMode.FindUnreadableFile(options) : null);
         if (cached is null && options.Bootstrap.Errors is [var error, ..])
         {
@@ -98,7 +101,7 @@ internal sealed class SettingsSource : ISettingsSource
             HostLog.Notice(logger, notice);
         }
 
-        _dynamic = cached ?? new CheckedConfig(options.Bootstrap.Dcs, []);
+        _dynamic = cached ?? new CheckedConfig(_adoption?.InitialConfig ?? options.Bootstrap.Dcs, []);
         _hasLastGood = HasLastGoodValues(cached);
         _current = ReadSettings(_dynamic.Document, options.Local) switch
         {
@@ -188,7 +191,7 @@ internal sealed class SettingsSource : ISettingsSource
                 {
                     if (isBootstrapped || (accepted is null && _origin.IsNewToAgents()))
                     {
-                        InitializeCluster(accepted);
+                        InitializeCluster(accepted, isBootstrapped ? null : _adoption);
                     }
                 });
             }
@@ -201,10 +204,10 @@ internal sealed class SettingsSource : ISettingsSource
     /// Saves the settings of a new cluster before its data directory counts as complete. A restarted agent would
     /// otherwise take the cache file of a restored backup for that of this cluster. Performs blocking I/O.
     /// </summary>
-    public void OnBootstrapCompleting() => InitializeCluster(accepted: null);
+    public void OnBootstrapCompleting() => InitializeCluster(accepted: null, adoption: null);
 
     /// <param name="accepted">The expected <see cref="_accepted"/>. Any other <c>/config</c> takes precedence.</param>
-    private void InitializeCluster(ConfigDocument? accepted)
+    private void InitializeCluster(ConfigDocument? accepted, Adoption? adoption)
     {
         if (_isInitialized || _accepted != accepted)
         {
@@ -212,6 +215,7 @@ internal sealed class SettingsSource : ISettingsSource
         }
 
         var mode = NewClusterMode.Choose(_options, Dynamic, _logger);
+        var own = adoption?.Complete();
         lock (_lock)
         {
             if (_accepted != accepted)
@@ -220,10 +224,10 @@ internal sealed class SettingsSource : ISettingsSource
             }
 
             _isInitialized = true;
-            if (mode is not null)
+            if (mode is not null || own is not null)
             {
-                var document = _dynamic.Document.DeepClone().AsObject();
-                document[SyncSchema.Mode.Key] = mode;
+                var document = own?.AddTo(_dynamic.Document) ?? _dynamic.Document.DeepClone().AsObject();
+                MergePatch.Apply(document, mode is null ? [] : new JsonObject { [SyncSchema.Mode.Key] = mode });
                 Apply(document, _dynamic.Document);
             }
         }

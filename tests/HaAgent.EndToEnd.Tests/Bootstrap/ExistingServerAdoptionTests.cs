@@ -29,6 +29,7 @@ public class ExistingServerAdoptionTests : ClusterTestBase
         );
         var node = Cluster.Nodes[0];
         await StartServerManuallyAsync(node);
+        await QueryWithPasswordAsync(node, "SELECT pg_create_physical_replication_slot('barman', true)::text");
         var postmaster = node.FindPostmasterPid();
         var file = Path.Combine(node.RootDirectory, "generated.yml");
 
@@ -47,6 +48,7 @@ public class ExistingServerAdoptionTests : ClusterTestBase
         Assert.StartsWith("scope: shop\n", text, StringComparison.Ordinal);
         Assert.Contains("    synchronous_mode: true\n", text, StringComparison.Ordinal);
         Assert.Contains("        work_mem: 4MB\n", text, StringComparison.Ordinal);
+        Assert.Contains("    slots:\n      barman:\n        type: physical\n", text, StringComparison.Ordinal);
 
         // Fill in what an operator would: the etcd hosts, the replication password, and addresses that are usable in
         // the test. On a host with only a loopback interface, the generated addresses are quoted placeholders.
@@ -84,6 +86,91 @@ public class ExistingServerAdoptionTests : ClusterTestBase
         Assert.Equal(postmaster, node.FindPostmasterPid());
         Assert.Equal("precious", await QueryWithPasswordAsync(node, "SELECT what FROM goods"));
         Assert.Null((await node.Rest.GetStatusAsync())!["pending_restart"]);
+    }
+
+    [Fact]
+    public async Task KeepsParametersAndLogicalSlot_AlsoOnALaterReplica()
+    {
+        var node = await PrepareStoppedServerAsync(nodes: 2, "track_commit_timestamp = on");
+        await node.RunPgCtlAsync(
+            "start",
+            "--log",
+            Path.Combine(node.RootDirectory, "log"),
+            "-o",
+            "-c wal_level=logical"
+        );
+        await QueryWithPasswordAsync(node, "SELECT pg_create_logical_replication_slot('cdc', 'pgoutput')::text");
+        await node.RunPgCtlAsync("stop");
+
+        node.Start();
+        await Cluster.WaitForLeaderAsync(node, LongTimeout);
+        Cluster.Nodes[1].WriteConfiguration(Cluster.Nodes[1].Configuration with { SuperuserPassword = Password });
+        Cluster.Nodes[1].Start();
+        await Cluster.WaitForReplicasAsync(1, LongTimeout, TestContext.Current.CancellationToken);
+
+        Assert.Equal("1", await node.QueryAsync("SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'cdc'"));
+        foreach (var member in Cluster.Nodes)
+        {
+            Assert.Equal("logical", await member.QueryAsync("SHOW wal_level"));
+            Assert.Equal("on", await member.QueryAsync("SHOW track_commit_timestamp"));
+        }
+    }
+
+    [Fact]
+    public async Task EditConfigRepairsTheOnlyServer_WhenItCannotStart()
+    {
+        var node = await PrepareStoppedServerAsync(nodes: 1, "shared_preload_libraries = 'missing'");
+        node.Start();
+        await Eventually.HoldsAsync("/config exists", LongTimeout, () =>
+            Cluster.DcsKeyContainsAsync("config", "missing")
+        );
+
+        var edited = await Cluster.Ctl.RunAsync(["edit-config", "--force", "-p", "shared_preload_libraries=plpgsql"]);
+
+        Assert.Equal(0, edited.ExitCode);
+        await Cluster.WaitForLeaderAsync(node, LongTimeout);
+    }
+
+    [Fact]
+    public async Task ReportsBlockedCommits_WhenTheServersOwnStandbyIsMissing()
+    {
+        var node = await PrepareStoppedServerAsync(nodes: 1, "synchronous_standby_names = 'dr_site'");
+        node.Start();
+        await Cluster.WaitForLeaderAsync(node, LongTimeout);
+
+        foreach (var command in (string[])["doctor", "why"])
+        {
+            var report = "";
+            await Eventually.HoldsAsync($"{command} reports the standby", LongTimeout, async () =>
+            {
+                report = (await Cluster.Ctl.RunAsync([command])).Out;
+                return report.Contains("commits are blocked", StringComparison.Ordinal);
+            });
+            Assert.DoesNotContain("passed its write probe", report, StringComparison.Ordinal);
+        }
+    }
+
+    private async Task<TestNode> PrepareStoppedServerAsync(int nodes, string setting)
+    {
+        await PrepareAsync(
+            new ClusterOptions
+            {
+                Nodes = nodes,
+                LoopWaitSeconds = 1,
+                UseWitness = false,
+            }
+        );
+        var node = Cluster.Nodes[0];
+        await StartServerManuallyAsync(node);
+        await QueryWithPasswordAsync(
+            node,
+            $"CREATE ROLE replicator REPLICATION LOGIN PASSWORD '{node.Configuration.ReplicationPassword}'"
+        );
+        node.WriteConfiguration(node.Configuration with { SuperuserPassword = Password });
+        await node.RunPgCtlAsync("stop");
+        var conf = Path.Combine(node.DataDirectory, "postgresql.conf");
+        await File.AppendAllTextAsync(conf, $"\n{setting}\n", TestContext.Current.CancellationToken);
+        return node;
     }
 
     private static async Task StartServerManuallyAsync(TestNode node)

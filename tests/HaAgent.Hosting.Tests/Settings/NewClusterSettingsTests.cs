@@ -184,6 +184,118 @@ public sealed class NewClusterSettingsTests : IDisposable
         );
     }
 
+    [Theory]
+    [InlineData("postgresql.conf", "Max_Connections = 300", """{"max_connections":300}""")]
+    [InlineData("postgresql.conf", "include_dir 'conf.d'", """{"work_mem":"7MB"}""")]
+    [InlineData("postgresql.auto.conf", "wal_level = 'logical'", """{"wal_level":"logical"}""")]
+    [InlineData(
+        "postmaster.opts",
+        "postgres \"-iN\" \"300\" \"-B64\"",
+        """{"max_connections":300,"shared_buffers":64}"""
+    )]
+    [InlineData("postmaster.opts", "postgres \"-c\" \"work-mem=9MB\"", """{"work_mem":"9MB"}""")]
+    [InlineData("postgresql.conf", "wal_level = minimal\nmax_wal_senders = 0\nwal_log_hints = off", null)]
+    [InlineData("postgresql.conf", "max_replication_slots = 0", """{"max_replication_slots":10}""")]
+    [InlineData("postgresql.conf", "archive_command = 'put -p secret'\nmy.token = secret\nport = 1", null)]
+    [InlineData("postgresql.conf", "ssl = on\nssl_key_file = '/k'\nlog_directory = '/l'", null)]
+    [InlineData("postgresql.conf", $"{Names} = dr\nrecovery_target_name = x\nrecovery_min_apply_delay = 1h", null)]
+    public async Task StoresTheSharedParametersOfAnAdoptedServer(string file, string content, string? expected)
+    {
+        CreateServer();
+        Write("postmaster.pid", "");
+        Write(file, content);
+        var settings = Open();
+        Assert.Equal(expected, GetParameters(settings));
+
+        await settings.InitializeClusterAsync(isBootstrapped: false);
+        Write("postgresql.conf", "max_connections = 50");
+
+        Assert.Equal(expected, GetParameters(Open()));
+    }
+
+    [Fact]
+    public void PrefersTheParametersThatTheFileNames()
+    {
+        CreateServer("max_connections = 300\nwork_mem = 7MB\nmax_wal_senders = 20");
+
+        // The local max_wal_senders has no effect, so it must not displace the server's value.
+        var settings = Open(
+            "{postgresql: {parameters: {MAX_CONNECTIONS: 200}}}",
+            "parameters: {work_mem: 1MB, max_wal_senders: 5}"
+        );
+
+        Assert.Equal("""{"MAX_CONNECTIONS":200,"max_wal_senders":20}""", GetParameters(settings));
+    }
+
+    [Fact]
+    public void TakesOnlyHigherLimitsFromTheLastStartOfAStoppedServer()
+    {
+        CreateServer("max_connections = 300");
+        Write("postmaster.opts", "postgres \"--fsync=off\" \"--max_connections=30\" \"--wal_level=logical\"");
+
+        Assert.Equal("""{"max_connections":300,"wal_level":"logical"}""", GetParameters(Open()));
+    }
+
+    [Fact]
+    public async Task KeepsLocalParametersInTheServersFiles()
+    {
+        CreateServer("hba_file = '/etc/site/hba.conf'");
+        Write("postmaster.pid", "");
+        Write("postmaster.opts", "postgres \"-c\" \"archive_command=put 'secret' %p\"");
+        var settings = Open();
+
+        await settings.InitializeClusterAsync(isBootstrapped: false);
+
+        Assert.Null(GetParameters(settings));
+        Assert.Contains("archive_command = 'put ''secret'' %p'", File.ReadLines(Path.Combine(Data, "postgresql.conf")));
+        Assert.Contains("hba_file = '/etc/site/hba.conf'", File.ReadLines(Path.Combine(Data, "postgresql.auto.conf")));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task AdoptsNoParameters_WhenAnAgentHasManagedTheServer(bool hasCache)
+    {
+        CreateServer("max_connections = 300");
+        if (hasCache)
+        {
+            Write(Cache, """{"ttl":40}""");
+        }
+        else
+        {
+            await SaveRecordAsync("demo");
+        }
+
+        var settings = Open();
+        await settings.InitializeClusterAsync(isBootstrapped: false);
+
+        Assert.Null(GetParameters(settings));
+    }
+
+    [Theory]
+    [InlineData("", "config_dir: /nowhere", "/nowhere/postgresql.conf is missing")]
+    [InlineData("include 'limits.conf'", "", "includes limits.conf, which is missing")]
+    public async Task CreatesNoCluster_WhenTheParametersCannotBeRead(string content, string local, string cause)
+    {
+        CreateServer(content);
+
+        var settings = Open(local: local);
+
+        Assert.Contains(cause, settings.NewClusterObstacle, StringComparison.Ordinal);
+        await Assert.ThrowsAsync<IOException>(() => settings.InitializeClusterAsync(isBootstrapped: false));
+    }
+
+    private static string? GetParameters(SettingsSource settings) =>
+        settings.Dynamic["postgresql"]?["parameters"]?.ToJsonString();
+
+    private void CreateServer(string configuration = "")
+    {
+        Directory.CreateDirectory(Path.Combine(Data, "conf.d"));
+        Write("conf.d/site.conf", "work_mem = 7MB");
+        Write("PG_VERSION", "15");
+        Write("postgresql.conf", configuration);
+    }
+
     private void Write(string file, string content) => File.WriteAllText(Path.Combine(Data, file), content + "\n");
 
     private async Task SaveRecordAsync(string scope)

@@ -9,7 +9,7 @@ internal static class ParameterQuery
 {
     /// <summary>
     /// The agent's session overrides some parameters, such as <c>statement_timeout</c>. Their values for other sessions
-    /// are taken from the configuration files.
+    /// are taken from the configuration files, as are those of extensions that are not loaded.
     /// </summary>
     private const string Parameters = """
         SELECT lower(name),
@@ -20,6 +20,10 @@ internal static class ParameterQuery
           LEFT JOIN (SELECT DISTINCT ON (lower(name)) lower(name) AS key, setting
                        FROM pg_file_settings ORDER BY lower(name), seqno DESC) f ON f.key = lower(name)
          WHERE source <> 'default'
+        UNION ALL
+        (SELECT DISTINCT ON (lower(name)) lower(name), setting FROM pg_file_settings
+          WHERE name LIKE '%.%' AND lower(name) NOT IN (SELECT lower(name) FROM pg_settings)
+          ORDER BY lower(name), seqno DESC)
          ORDER BY 1
         """;
 

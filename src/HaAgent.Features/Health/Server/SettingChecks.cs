@@ -125,10 +125,11 @@ internal static class SettingChecks
 
     public static readonly SqlCheck Overrides = new(
         FindingCatalog.ParameterOverridden,
-        $"SELECT name FROM {FileSettings} WHERE sourcefile LIKE '%{AutoConf}'",
+        $"SELECT name, setting FROM {FileSettings} WHERE sourcefile LIKE '%{AutoConf}'",
         (row, member) =>
             row[0] is string name
-            && member.Parameters.ContainsKey(name)
+            && member.Parameters.TryGetValue(name, out var configured)
+            && configured != row[1] as string
             && !member.Configuration.DerivedParameters.Contains(name)
                 ? Report(
                     FindingCatalog.ParameterOverridden,

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using HaAgent.Platform.FileSystem;
 using HaAgent.Postgres.Configuration.Parameters;
 using HaAgent.Postgres.Configuration.Settings;
 
@@ -20,9 +19,10 @@ public static class OwnStandbyNames
     public static string? FindSource(PostgresOptions options, JsonObject dynamicConfig)
     {
         // The sources are in the order of their precedence.
-        if (IsOnCommandLine(options.DataDirectory))
+        var data = options.DataDirectory;
+        if (PostmasterOptions.AreInUse(data) && PostmasterOptions.Read(data).FindEffective(Parameter) is { } argument)
         {
-            return "the command line of the running server";
+            return string.IsNullOrWhiteSpace(argument.Value) ? null : "the command line of the running server";
         }
 
         if (
@@ -44,22 +44,4 @@ public static class OwnStandbyNames
 
     private static string? GetLocationUnlessEmpty(ConfSetting? setting) =>
         string.IsNullOrWhiteSpace(setting?.Value) ? null : setting.Location;
-
-    private static bool IsOnCommandLine(string dataDirectory)
-    {
-        var path = Path.Combine(dataDirectory, "postmaster.opts");
-        if (!UnixFileSystem.Exists(Path.Combine(dataDirectory, "postmaster.pid")) || !UnixFileSystem.Exists(path))
-        {
-            return false;
-        }
-
-        // The file has each argument in double quotes. A name in an argument may have dashes instead of underscores.
-        var assignments = File.ReadAllText(path)
-            .Replace('-', '_')
-            .ToUpperInvariant()
-            .Split($"{Parameter.ToUpperInvariant()}=");
-        return assignments is [_, .., var last]
-            && !last.StartsWith("\" ", StringComparison.Ordinal)
-            && last.Trim() != "\"";
-    }
 }

@@ -85,9 +85,11 @@ public static class ServerSection
     }
 
     /// <summary>Returns whether the parameter belongs in the configuration that all members share.</summary>
-    private static bool IsShared(string name, string value)
+    internal static bool IsShared(string name, string value)
     {
-        if (IsLocal(name) || ManagedParameters.Contains(name))
+        // The server's own standbys follow this host, so another primary would wait for them in vain.
+        var namesStandbys = name is "synchronous_standby_names" or "synchronized_standby_slots";
+        if (IsLocal(name) || ManagedParameters.Contains(name) || namesStandbys)
         {
             return false;
         }
@@ -137,7 +139,7 @@ public static class ServerSection
         }
     }
 
-    private static JsonObject ToJsonObject(IEnumerable<KeyValuePair<string, string>> settings) =>
+    internal static JsonObject ToJsonObject(IEnumerable<KeyValuePair<string, string>> settings) =>
         new(settings.Select(setting => KeyValuePair.Create(setting.Key, (JsonNode?)ToJsonValue(setting.Value))));
 
     private static JsonArray ToJsonArray(List<string> lines) => [.. lines.Select(line => (JsonNode)line)];

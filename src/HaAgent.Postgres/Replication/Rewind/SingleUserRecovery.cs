@@ -1,6 +1,7 @@
 using HaAgent.Model.Values;
 using HaAgent.Platform.Processes;
 using HaAgent.Postgres.Configuration.Files;
+using HaAgent.Postgres.Configuration.Parameters;
 using HaAgent.Postgres.Connections.Sql;
 using HaAgent.Postgres.Server.Control;
 using HaAgent.Postgres.Server.Monitoring;
@@ -64,17 +65,9 @@ internal sealed class SingleUserRecovery(ServerContext context)
     }
 
     /// <summary>Returns the <c>--name=value</c> arguments in the content of <c>postmaster.opts</c>.</summary>
-    /// <remarks>PostgreSQL writes the program unquoted, then each argument in double quotes without escaping.</remarks>
     internal static IEnumerable<(string Name, string Value)> ParseOptions(string content)
     {
-        var start = content.IndexOf(" \"-", StringComparison.Ordinal);
-        var end = content.LastIndexOf('"');
-        if (start < 0 || end < start + 2)
-        {
-            yield break;
-        }
-
-        foreach (var argument in content[(start + 2)..end].Split("\" \""))
+        foreach (var argument in PostmasterOptions.Split(content))
         {
             if (argument.Split('=', 2) is [var option, var value] && option.StartsWith("--", StringComparison.Ordinal))
             {
