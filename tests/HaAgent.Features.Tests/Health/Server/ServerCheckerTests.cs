@@ -70,6 +70,14 @@ public sealed class ServerCheckerTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task ReportsNoOverride_WhenAlterSystemHasTheConfiguredValue()
+    {
+        await _server.QueryAsync("ALTER SYSTEM SET wal_log_hints = on");
+
+        Assert.DoesNotContain(await CheckAsync(), finding => finding.IsFault);
+    }
+
+    [Fact]
     public async Task ReportsOnlyTheRolesThatAreInUse()
     {
         await _server.QueryAsync("CREATE ROLE retired LOGIN PASSWORD 'x' VALID UNTIL '2020-01-01'");
