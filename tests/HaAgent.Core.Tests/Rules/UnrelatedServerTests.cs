@@ -15,7 +15,7 @@ public class UnrelatedServerTests
     private const string OtherSystem = "1234567890123456789";
 
     /// <summary>An agent that has just started beside the primary of another cluster.</summary>
-    internal static Given CreateUnrelated(string? clusterName = "15/main", string scope = "demo") =>
+    private static Given CreateUnrelated(string? clusterName = "15/main", string scope = "demo") =>
         Given
             .Stopped()
             .Running(inRecovery: false)

@@ -54,7 +54,16 @@ internal sealed class ServerLogs(ServerSettings context)
                 File.Move(file, target, overwrite: true);
             }
 
-            Directory.Delete(Aside, recursive: true);
+            // Only empty directories are left. Remove the deepest first.
+            foreach (
+                var directory in Directory
+                    .GetDirectories(Aside, "*", RegularFiles)
+                    .Append(Aside)
+                    .OrderDescending(StringComparer.Ordinal)
+            )
+            {
+                Directory.Delete(directory);
+            }
         });
 
     /// <summary>The default directory is included, because it has the logs from before a change.</summary>

@@ -204,7 +204,20 @@ internal static class DataDirectoryExamples
         Expect<Decision.Exit>(
             ReasonId.ServerIsUnrelated,
             "The server of another cluster runs in the data directory",
-            UnrelatedServerTests.CreateUnrelated()
+            Given
+                .Stopped()
+                .Running(inRecovery: false)
+                .WithDirectory(OfAnotherCluster)
+                .WithState(state => state with { Data = new() })
+                .With(view =>
+                    view with
+                    {
+                        Postgres = view.Postgres with
+                        {
+                            Process = new ServerProcess.Running(42, Given.Now) { ClusterName = "15/main" },
+                        },
+                    }
+                )
         ),
         Expect<Decision.Exit>(
             ReasonId.RunningAsReplicaWithoutInitialize,
