@@ -39,7 +39,7 @@ internal sealed class Adoption
     /// <summary>The dynamic configuration to use until the DCS has one.</summary>
     public JsonObject InitialConfig => _own?.AddTo(_options.Bootstrap.Dcs) ?? _options.Bootstrap.Dcs;
 
-    /// <summary>Saves the local values when the cluster is created, and returns the parameters, if there are any.</summary>
+    /// <summary>Saves the local values of the new cluster, and returns the parameters, if any.</summary>
     /// <exception cref="IOException">A file cannot be read or written, so the cluster must not be created.</exception>
     /// <exception cref="UnauthorizedAccessException">The same, for lack of permission.</exception>
     public OwnParameters? Complete()
