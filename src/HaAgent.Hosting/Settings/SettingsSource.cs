@@ -33,6 +33,7 @@ internal sealed class SettingsSource : ISettingsSource
     private readonly DcsCommandFilter _commandFilter;
     private readonly SettingsProblemLogger _problems;
     private readonly SettingsWorkQueue _work;
+    private volatile bool _isReloadQueued;
     private readonly LocalReloader _reloader;
     private readonly AdvicePlatform _platform;
     private readonly DataOrigin _origin;
@@ -310,7 +311,16 @@ internal sealed class SettingsSource : ISettingsSource
     {
         lock (_lock)
         {
-            _work.Enqueue(_reloader.ReloadAsync);
+            // A reload that has not begun will read the present file, so it also serves this request.
+            if (!_isReloadQueued)
+            {
+                _isReloadQueued = true;
+                _work.Enqueue(() =>
+                {
+                    _isReloadQueued = false;
+                    return _reloader.ReloadAsync();
+                });
+            }
         }
     }
 

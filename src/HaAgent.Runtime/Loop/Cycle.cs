@@ -29,7 +29,9 @@ internal sealed class Cycle(
     LoopServices loop
 )
 {
-    /// <summary>A cycle that needs more iterations than this indicates a bug in the rules.</summary>
+    /// <summary>
+    /// A cycle that needs more iterations than this, besides one for each request, indicates a bug in the rules.
+    /// </summary>
     private const int MaxIterations = 16;
 
     /// <summary>How soon a cycle that reached the iteration limit is repeated if nothing wakes the loop.</summary>
@@ -46,6 +48,7 @@ internal sealed class Cycle(
     private ConfigDocument? _appliedConfig;
     private (Type Job, string Error)? _lastFailure;
     private Instant? _lastResumedAt;
+    private long _lastRequestId;
     private bool _tickDue;
 
     /// <summary>Derives the entries of the event journal; null if none are wanted.</summary>
@@ -57,6 +60,9 @@ internal sealed class Cycle(
 
     /// <summary>Whether the last cycle reached the iteration limit without deciding to wait.</summary>
     public bool HasHitIterationLimit { get; private set; }
+
+    /// <summary>Whether requests have arrived during the last cycle, and wait for the next one.</summary>
+    public bool HasPostponedRequests => dependencies.Requests.LastId > _lastRequestId;
 
     /// <summary>
     /// Runs iterations until the decision is to wait, the agent exits, or the iteration limit is reached.
@@ -73,9 +79,12 @@ internal sealed class Cycle(
             _tickDue = true;
         }
 
+        // Later requests wait for the next cycle, so that a flood of them cannot keep a cycle from its housekeeping.
+        _lastRequestId = dependencies.Requests.LastId;
+        var maxIterations = MaxIterations + dependencies.Requests.GetPending().Length;
         HasHitIterationLimit = false;
         var ruleIds = new List<string>();
-        for (var iteration = 0; iteration < MaxIterations; iteration++)
+        for (var iteration = 0; iteration < maxIterations; iteration++)
         {
             var view = Observe();
             var result = Decider.Decide(view, Decider.RuleSets, loop.Faults.Report);
@@ -99,7 +108,7 @@ internal sealed class Cycle(
         }
 
         HasHitIterationLimit = true;
-        LoopLog.DidNotSettle(loop.Logger, MaxIterations, string.Join(" ", ruleIds));
+        LoopLog.DidNotSettle(loop.Logger, maxIterations, string.Join(" ", ruleIds));
         return Instant.Now(dependencies.Clock) + IterationLimitRetryDelay;
     }
 
@@ -126,6 +135,7 @@ internal sealed class Cycle(
             [
                 .. dependencies
                     .Requests.GetPending()
+                    .Where(pending => pending.Id <= _lastRequestId)
                     .Select(pending => new RequestView(
                         pending.Id,
                         pending.Request,

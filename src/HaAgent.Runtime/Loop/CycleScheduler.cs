@@ -123,8 +123,18 @@ internal sealed class CycleScheduler(HaLoopDependencies dependencies, Cycle cycl
         return next;
     }
 
-    /// <summary>Waits after a cycle that reached the iteration limit. A wake-up does not end this wait.</summary>
-    public Task BackOffAsync() => new WakeUp().SleepAsync(dependencies.AlarmClock, Now + IterationLimitBackoff);
+    /// <summary>
+    /// Waits after a cycle that has left work for the next one, so that timers and responses are processed in between.
+    /// A wake-up does not end this wait.
+    /// </summary>
+    public async Task BackOffIfBusyAsync()
+    {
+        if (cycle.HasHitIterationLimit || cycle.HasPostponedRequests)
+        {
+            var delay = cycle.HasHitIterationLimit ? IterationLimitBackoff : MinimumSleep;
+            await new WakeUp().SleepAsync(dependencies.AlarmClock, Now + delay);
+        }
+    }
 
     /// <summary>Sleeps until the given time, and records that time as <see cref="PlannedWakeUp"/>.</summary>
     /// <returns>True if the loop was woken.</returns>

@@ -173,11 +173,7 @@ public sealed class HaLoop : IDisposable
     /// <param name="until">The end of the wait that the last cycle decided on; null if it set none.</param>
     private async Task WaitForNextCycleAsync(Instant? until)
     {
-        if (_cycle.HasHitIterationLimit)
-        {
-            await _scheduler.BackOffAsync();
-        }
-
+        await _scheduler.BackOffIfBusyAsync();
         var next = _scheduler.GetNextDeadline(until);
         next = Instant.Min(next, _scheduler.PollForChanges());
 

@@ -16,6 +16,9 @@ public sealed class RequestQueue(TimeProvider clock)
     /// <summary>Raised on the caller's thread after a request has been queued.</summary>
     public event Action? Enqueued;
 
+    /// <summary>The ID of the newest request. IDs increase in the order of arrival.</summary>
+    internal long LastId => Volatile.Read(ref _lastId);
+
     /// <summary>Queues a request.</summary>
     /// <returns>The pending request, or null if the queue is full.</returns>
     public PendingRequest? TryEnqueue(OperatorRequest request)

@@ -8,6 +8,8 @@ namespace HaAgent.Shared.Nodes;
 /// <summary>A settings source that parses the dynamic configuration with the real reader.</summary>
 internal sealed class ParsingSettingsSource(string config) : ISettingsSource
 {
+    public event Action? Reloaded;
+
     public HaSettings Current { get; private set; } = Read(config);
 
     public string DynamicJson { get; private set; } = config;
@@ -20,7 +22,7 @@ internal sealed class ParsingSettingsSource(string config) : ISettingsSource
 
     public Task InitializeClusterAsync(bool isBootstrapped) => Task.CompletedTask;
 
-    public void ReloadLocal() { }
+    public void ReloadLocal() => Reloaded?.Invoke();
 
     private static HaSettings Read(string config) =>
         Assert
