@@ -1,6 +1,7 @@
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.State.Election;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Server;
 using HaAgent.Model.Values;
@@ -65,29 +66,49 @@ public class HandoverRuleTests
         );
         Exiting(60, new NodeName("b")).AssertDecision<Decision.ReleaseLock>(ReasonId.HandoverUnconfirmedAtShutdown);
         Exiting(5).AssertDecision<Decision.ReleaseLock>(ReasonId.HandoverUnconfirmedAtShutdown);
-
-        static Given Exiting(double seconds, params NodeName[] streamed) =>
-            Given
-                .Primary("a")
-                .WithUnreachablePeer("b")
-                .WithState(s =>
-                    s.With(
-                        new()
-                        {
-                            Procedure = Given.StoppedSwitchover(
-                                new("b"),
-                                FinalLsn,
-                                new(1),
-                                Given.Now - TimeSpan.FromSeconds(seconds),
-                                released: false,
-                                forShutdown: true,
-                                [.. streamed]
-                            ),
-                            IsShutdownRequested = true,
-                        }
-                    )
-                );
     }
+
+    [Fact]
+    public void ReleasesAtOnce_WhenAgentExitsAndAllOtherAgentsHaveStopped() =>
+        WithStoppedAgent(Exiting(0.1), PeerFailure.Refused)
+            .AssertDecision<Decision.ReleaseLock>(ReasonId.HandoverUnconfirmedAtShutdown);
+
+    [Theory]
+    [InlineData(PeerFailure.TimedOut)]
+    [InlineData(PeerFailure.NoPosition)]
+    [InlineData(PeerFailure.TlsFailed)]
+    public void WaitsForConfirmation_WhenAgentExitsAndAnotherAgentMayRun(PeerFailure failure) =>
+        WithStoppedAgent(Exiting(0.1), failure).AssertDecision<Decision.Wait>(ReasonId.HandoverAwaitsCandidate);
+
+    [Fact]
+    public void WaitsForStreamingServer_WhoseAgentHasStopped() =>
+        WithStoppedAgent(Exiting(0.1, new NodeName("b")), PeerFailure.Refused)
+            .AssertDecision<Decision.Wait>(ReasonId.HandoverAwaitsCandidate);
+
+    private static Given WithStoppedAgent(Given given, PeerFailure otherMember) =>
+        given.WithUnreachablePeer("b", PeerFailure.Refused).WithUnreachablePeer("c", otherMember);
+
+    private static Given Exiting(double seconds, params NodeName[] streamed) =>
+        Given
+            .Primary("a")
+            .WithUnreachablePeer("b")
+            .WithState(s =>
+                s.With(
+                    new()
+                    {
+                        Procedure = Given.StoppedSwitchover(
+                            new("b"),
+                            FinalLsn,
+                            new(1),
+                            Given.Now - TimeSpan.FromSeconds(seconds),
+                            released: false,
+                            forShutdown: true,
+                            [.. streamed]
+                        ),
+                        IsShutdownRequested = true,
+                    }
+                )
+            );
 
     /// <summary>The postmaster can outlive the shutdown checkpoint, for example because of a slow archiver.</summary>
     [Fact]

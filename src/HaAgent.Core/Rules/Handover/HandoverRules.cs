@@ -42,7 +42,7 @@ internal static class HandoverRules
     [
         new(
             "H20",
-            "At agent shutdown, release the leader lock even if no candidate has confirmed the final LSN in time.",
+            "At agent shutdown, release the leader lock if no candidate has confirmed the final LSN in time, or none runs.",
             ReleaseUnconfirmedAtShutdown
         ),
         new("H30", "Release the leader lock when a candidate has all WAL up to the final LSN.", ReleaseWhenConfirmed),
@@ -132,7 +132,8 @@ internal static class HandoverRules
             return null;
         }
 
-        if (IsConfirmed(view, handover) || !HasTimedOut(view, handover) || MayStillSendWal(view, handover))
+        var mayStillBeConfirmed = !HasTimedOut(view, handover) && !HaveAllAgentsStopped(view, handover);
+        if (IsConfirmed(view, handover) || mayStillBeConfirmed || MayStillSendWal(view, handover))
         {
             return null;
         }
@@ -276,6 +277,16 @@ internal static class HandoverRules
         var deadline = start + (JobDecisions.GetStopTimeout(view) ?? DefaultConfirmationTimeout);
         return view.At >= deadline || (!view.IsDcsUnavailable() && GetCandidates(view, handover).IsEmpty);
     }
+
+    /// <summary>Returns whether every other member that could lead has refused a connection since the shutdown.</summary>
+    /// <remarks>Their member keys outlast their agents by up to <c>ttl</c>.</remarks>
+    private static bool HaveAllAgentsStopped(NodeView view, Switchover handover) =>
+        Candidates.GetFailoverTargets(view) is { IsEmpty: false } members
+        && members.All(member =>
+            Candidates.GetReading(view, member.Name) is { } reading
+            && reading.PolledAt >= handover.ShutDownAt
+            && reading.Response is PeerResponse.Unreachable { Failure: PeerFailure.Refused }
+        );
 
     private static bool IsSendingWal(NodeView view) => view.Job?.Spec is JobSpec.SendWal;
 
