@@ -78,7 +78,7 @@ internal sealed class ArchiveBacklog(ServerContext context)
     {
         lock (_gate)
         {
-            if (Kept.IsReady(name) || Refresh().Contains(name))
+            if (Kept.IsReady(name) || File.Exists(FindPath(name)))
             {
                 return true;
             }
@@ -95,6 +95,7 @@ internal sealed class ArchiveBacklog(ServerContext context)
 
                 File.Move(temporary, Kept.GetPath(name));
                 Kept.Approve(name);
+                context.Readings.Update(before => before with { UnarchivedWalFiles = before.UnarchivedWalFiles + 1 });
                 return true;
             }
             finally
@@ -173,7 +174,14 @@ internal sealed class ArchiveBacklog(ServerContext context)
                 UnixFileSystem.FsyncDirectory(saved);
             }
 
+            // A listing for each file would take quadratic time, so only the end of the backlog is verified.
             Kept.Release(name);
+            if (context.Readings.Latest.UnarchivedWalFiles > 1)
+            {
+                context.Readings.Update(before => before with { UnarchivedWalFiles = before.UnarchivedWalFiles - 1 });
+                return;
+            }
+
             if (Refresh().Count > 0)
             {
                 return;

@@ -21,6 +21,12 @@ internal sealed class BacklogArchiver : IAsyncDisposable
     /// <summary>A killed command may leave a partial file in the archive, so it gets this long to finish.</summary>
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(3);
 
+    /// <summary>Reading <c>archive_command</c> starts two processes, which takes longer than many commands.</summary>
+    private static readonly TimeSpan MaxCommandAge = TimeSpan.FromSeconds(1);
+
+    /// <summary>Listing a long backlog for each retry would use much CPU time during an outage of the archive.</summary>
+    private const int FilesPerExtraSecondOfDelay = 4000;
+
     private readonly ServerContext _context;
     private readonly ArchiveBacklog _backlog;
     private readonly WalArchiveCommands _commands;
@@ -37,6 +43,7 @@ internal sealed class BacklogArchiver : IAsyncDisposable
     private TimeSpan _timeout = MinTimeout;
     private Instant _nextLogAt = Instant.Zero;
     private string _lastFailedFile = "";
+    private (string Text, Instant ReadAt)? _command;
 
     public BacklogArchiver(ServerContext context, ArchiveBacklog backlog, TimelineGapFiller gaps)
     {
@@ -193,9 +200,10 @@ internal sealed class BacklogArchiver : IAsyncDisposable
         finally
         {
             _gate.Release();
-            if (problem is not null || _context.Readings.Latest.UnarchivedWalFiles > 0 || _gaps.IsDue)
+            var remaining = _context.Readings.Latest.UnarchivedWalFiles;
+            if (problem is not null || remaining > 0 || _gaps.IsDue)
             {
-                Schedule(RetryDelay);
+                Schedule(RetryDelay + TimeSpan.FromSeconds(remaining / FilesPerExtraSecondOfDelay));
             }
         }
     }
@@ -208,6 +216,8 @@ internal sealed class BacklogArchiver : IAsyncDisposable
         {
             return null;
         }
+
+        _command = null;
 
         // Continue after the last failure, so that a file that the archive refuses does not block the others.
         var ordered = names.OrderBy(name => string.CompareOrdinal(name, _lastFailedFile) <= 0).ToList();
@@ -249,9 +259,19 @@ internal sealed class BacklogArchiver : IAsyncDisposable
         return true;
     }
 
+    private async Task<string> GetCommandAsync(CancellationToken cancellationToken)
+    {
+        if (_command is not { } known || _context.Now >= known.ReadAt + MaxCommandAge)
+        {
+            _command = known = (await _commands.ReadArchiveCommandAsync(cancellationToken), _context.Now);
+        }
+
+        return known.Text;
+    }
+
     private async Task<ErrorMessage?> ArchiveAsync(string name, CancellationToken cancellationToken)
     {
-        var command = await _commands.ReadArchiveCommandAsync(cancellationToken);
+        var command = await GetCommandAsync(cancellationToken);
         if (command.Length == 0)
         {
             return await ReturnToServerAsync(name, cancellationToken);

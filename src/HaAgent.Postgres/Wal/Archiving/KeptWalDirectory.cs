@@ -99,8 +99,18 @@ internal sealed class KeptWalDirectory(string walDirectory)
     {
         foreach (var name in names)
         {
-            File.WriteAllText(GetMarker(walDirectory, name, "done"), "");
-            File.Delete(GetMarker(walDirectory, name, "ready"));
+            if (IsReady(name))
+            {
+                File.Move(
+                    GetMarker(walDirectory, name, "ready"),
+                    GetMarker(walDirectory, name, "done"),
+                    overwrite: true
+                );
+            }
+            else
+            {
+                File.WriteAllText(GetMarker(walDirectory, name, "done"), "");
+            }
         }
 
         UnixFileSystem.FsyncDirectory(Path.Combine(walDirectory, StatusDirectory));
