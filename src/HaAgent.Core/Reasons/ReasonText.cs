@@ -129,12 +129,12 @@ public static class ReasonText
             RestartAfterCrash => facts.Text ?? "starting primary after failure",
             FailoverAfterCrash => "stopped PostgreSQL to fail over after a crash",
             CrashHandoverPolling =>
-                $"crash recovery would take about {facts.Remaining.TotalSeconds:0} s: checking whether a standby can take over at {facts.OtherLsn}",
+                $"crash recovery would take {facts.Remaining.TotalSeconds:0} s or more: checking whether a standby can take over at {facts.OtherLsn}",
             CrashHandoverStoppingRecovery =>
-                $"a server process has crashed, and recovery would take about {facts.Remaining.TotalSeconds:0} s: stopping PostgreSQL to fail over to {facts.Node}",
+                $"a server process has crashed, and recovery would take {facts.Remaining.TotalSeconds:0} s or more: stopping PostgreSQL to fail over to {facts.Node}",
             SendingMissingWal => $"sending the WAL up to {facts.OtherLsn} to the standbys that lack some of it",
             CrashHandoverConfirmed =>
-                $"released leader key after a crash: {facts.Node} has all WAL up to {facts.OtherLsn}, and crash recovery would take about {facts.Remaining.TotalSeconds:0} s",
+                $"released leader key after a crash: {facts.Node} has all WAL up to {facts.OtherLsn}, and crash recovery would take {facts.Remaining.TotalSeconds:0} s or more",
             StartAsReadOnly => "starting as readonly because i had the session lock",
             StartFailedAsLeader => "removed leader key after trying and failing to start postgres",
             StartFailedBackoff => $"failed to start postgres: {FailureCause.Classify(facts.RawError)}",

@@ -16,19 +16,30 @@ public sealed record CrashedWal(WalPosition Final, ByteCount RedoSize)
     /// </summary>
     public static readonly ByteCount RedoPerSecond = ByteCount.FromMebibytes(32);
 
+    /// <summary>The number of files that recovery is assumed to open and flush in one second, before it replays.</summary>
+    public const int FilesPerSecond = 20_000;
+
+    /// <summary>The number of data files; a lower bound if there are very many.</summary>
+    public int DataFiles { get; init; }
+
     /// <summary>The slots in <c>pg_replslot</c> that crash recovery would restore.</summary>
     public ImmutableArray<string> Slots { get; init; } = [];
 
-    public TimeSpan EstimatedRecoveryTime => TimeSpan.FromSeconds((double)RedoSize.Value / RedoPerSecond.Value);
+    /// <summary>The amount of WAL whose replay takes as long as the whole recovery.</summary>
+    public ByteCount RecoveryWork => new(RedoSize.Value + (RedoPerSecond.Value / FilesPerSecond * DataFiles));
+
+    public TimeSpan EstimatedRecoveryTime => TimeSpan.FromSeconds((double)RecoveryWork.Value / RedoPerSecond.Value);
 
     /// <summary>
     /// Whether crash recovery is expected to take more than a second, in which case a failover is faster.
     /// </summary>
-    public bool IsRecoverySlow => RedoSize > RedoPerSecond;
+    public bool IsRecoverySlow => RecoveryWork > RedoPerSecond;
 
     /// <summary>Compares the slots by name, so that an unchanged reading does not wake the HA loop.</summary>
     public bool Equals(CrashedWal? other) =>
-        other is not null && (Final, RedoSize) == (other.Final, other.RedoSize) && Slots.SequenceEqual(other.Slots);
+        other is not null
+        && (Final, RedoSize, DataFiles) == (other.Final, other.RedoSize, other.DataFiles)
+        && Slots.SequenceEqual(other.Slots);
 
     public override int GetHashCode() => HashCode.Combine(Final, RedoSize);
 }

@@ -69,9 +69,9 @@ internal static class CrashSuccessor
     public static bool CanReceiveQuickly(PolledStandby standby, CrashedWal wal) =>
         MissingWal.CanReceive(standby, wal.Final) && wal.Final.Lsn.AheadOf(standby.Status.Position) <= MaxTransferSize;
 
-    /// <summary>Returns whether the standby has at most half as much WAL to replay as the local server.</summary>
+    /// <summary>Returns whether the standby would need at most half as long for its replay as the local recovery.</summary>
     public static bool IsSuitable(CrashedWal wal, PolledStandby standby) =>
-        wal.Final.Lsn.AheadOf(standby.Status.Replayed).Value <= wal.RedoSize.Value / 2;
+        wal.Final.Lsn.AheadOf(standby.Status.Replayed).Value <= wal.RecoveryWork.Value / 2;
 
     /// <summary>
     /// Returns whether the successor could acknowledge commits before the local server has recovered. In strict mode,

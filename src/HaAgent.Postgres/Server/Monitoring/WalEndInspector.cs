@@ -8,6 +8,13 @@ namespace HaAgent.Postgres.Server.Monitoring;
 /// <summary>Determines where the WAL of a stopped or crashed server ends. Performs blocking I/O.</summary>
 internal sealed class WalEndInspector(ServerClient context, ChildCrashDetector childCrashes)
 {
+    /// <summary>Counting delays the handover, and more files than this would not change any decision.</summary>
+    private const int MaxCountedFiles = 5 * CrashedWal.FilesPerSecond;
+
+    private static readonly TimeSpan MaxCountTime = TimeSpan.FromMilliseconds(500);
+
+    private (Lsn Redo, int Files)? _lastCount;
+
     public bool NeedsWalEnd(ServerProcess process) => process is ServerProcess.None || childCrashes.HasCrashed(process);
 
     /// <summary>Removes the end of the WAL, which is outdated once a server has started or exited.</summary>
@@ -63,6 +70,17 @@ internal sealed class WalEndInspector(ServerClient context, ChildCrashDetector c
         return directory.HasBackupLabel && !end.Lsn.IsKnown ? directory.Checkpoint : end;
     }
 
+    /// <summary>Counts once for each crash, because the directory is polled many times until the server is back.</summary>
+    private int CountDataFiles(Lsn redo)
+    {
+        if (_lastCount?.Redo != redo)
+        {
+            _lastCount = (redo, DataFileCounter.Count(context.DataDirectory, MaxCountedFiles, MaxCountTime));
+        }
+
+        return _lastCount.Value.Files;
+    }
+
     private CrashedWal? ReadCrashedWal(string systemIdentifier)
     {
         // A handover relies on this result. If the WAL format has changed, a wrong result could lose commits.
@@ -75,7 +93,13 @@ internal sealed class WalEndInspector(ServerClient context, ChildCrashDetector c
         {
             var redo = PgControlFile.Read(context.DataDirectory).Redo;
             var wal = CrashedWalReader.Read(context.DataDirectory, systemIdentifier, redo);
-            return wal is null ? null : wal with { Slots = new SlotFiles(context.DataDirectory).ListPersistent() };
+            return wal is null
+                ? null
+                : wal with
+                {
+                    Slots = new SlotFiles(context.DataDirectory).ListPersistent(),
+                    DataFiles = CountDataFiles(redo),
+                };
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -93,6 +93,22 @@ internal static class CrashHandoverExamples
             "Little WAL must be replayed",
             Crashed(redoMebibytes: 20).WithStandby("b", Final).WithStandby("c", Final)
         ),
+        InPlace(
+            "Little WAL must be replayed, and few files must be flushed",
+            Crashed(redoMebibytes: 20, dataFiles: 2000).WithStandby("b", Final).WithStandby("c", Final)
+        ),
+        Expect<Decision.ReleaseLock>(
+            ReasonId.CrashHandoverConfirmed,
+            "No WAL must be replayed, but many files must be flushed",
+            Crashed(redoMebibytes: 0, dataFiles: 50_000).WithStandby("b", Final).WithStandby("c", Final)
+        ),
+        Expect<JobSpec.SendWal>(
+            ReasonId.SendingMissingWal,
+            "Many files must be flushed, and the candidates lack more than half of the little WAL",
+            Crashed(redoMebibytes: 1, dataFiles: 50_000)
+                .WithStandby("b", Final - Mebibyte)
+                .WithStandby("c", Final - Mebibyte)
+        ),
         InPlace("primary_start_timeout is set", Covered().WithStartTimeout(300)),
         InPlace("The primary has crashed right after its promotion", Covered().PromotedAgo(TimeSpan.FromSeconds(3))),
         InPlace("The agent stopped the server", Covered().WithState(s => s.With(new() { IsStopExpected = true }))),
@@ -277,7 +293,7 @@ internal static class CrashHandoverExamples
     private static RuleExample InPlace(string situation, Given given) =>
         Expect<JobSpec.StartPrimary>(ReasonId.RestartAfterCrash, situation, given);
 
-    private static DataDirectory.Initialized CreateDirectory(long redoMebibytes) =>
+    private static DataDirectory.Initialized CreateDirectory(long redoMebibytes, int dataFiles = 0) =>
         new(
             Given.SystemId,
             ControlState.InProduction,
@@ -288,13 +304,13 @@ internal static class CrashHandoverExamples
         )
         {
             WalEnd = new(new(1), new(Final)),
-            CrashedWal = new(new(new(1), new(Final)), ByteCount.FromMebibytes(redoMebibytes)),
+            CrashedWal = new(new(new(1), new(Final)), ByteCount.FromMebibytes(redoMebibytes)) { DataFiles = dataFiles },
         };
 
-    private static Given Crashed(long redoMebibytes = 500) =>
+    private static Given Crashed(long redoMebibytes = 500, int dataFiles = 0) =>
         Given
             .Stopped("a")
-            .WithDirectory(CreateDirectory(redoMebibytes))
+            .WithDirectory(CreateDirectory(redoMebibytes, dataFiles))
             .WithLease(TimeSpan.Zero)
             .StoppedAgo(TimeSpan.FromMilliseconds(100))
             .WithMembers(member => member with { WalKey = "key" });
