@@ -1,4 +1,5 @@
 using HaAgent.Model.Diagnosis;
+using HaAgent.Platform.Linux;
 using HaAgent.Postgres.Server.Monitoring;
 using Npgsql;
 
@@ -10,8 +11,10 @@ internal sealed class UnloggedTableSearch(ServerClient context)
     private const int MaxExamples = 5;
 
     /// <summary>A limit of -2 marks a database that is partly dropped.</summary>
-    private const string Databases =
-        "SELECT datname::text FROM pg_database WHERE (datallowconn OR NOT datistemplate) AND datconnlimit <> -2";
+    private const string Databases = """
+        SELECT datname::text, oid::text FROM pg_database
+         WHERE (datallowconn OR NOT datistemplate) AND datconnlimit <> -2
+        """;
 
     /// <summary>
     /// Reads only the catalog, because asking for a table's size would wait for its lock. The sequence of an unlogged
@@ -37,9 +40,16 @@ internal sealed class UnloggedTableSearch(ServerClient context)
             return new(0, [], "PostgreSQL could not be queried");
         }
 
+        // A login to each database would take too long if there are thousands.
+        var oids = OptionalRead.Run(() => RelationFiles.FindDatabasesWithUnloggedRelations(context.DataDirectory));
+        if (oids is null)
+        {
+            return new(0, [], "the data directory could not be listed");
+        }
+
         var tables = new List<object?[]>();
         var unread = new List<string>();
-        foreach (var database in databases.Select(row => $"{row[0]}"))
+        foreach (var database in databases.Where(row => oids.Contains($"{row[1]}")).Select(row => $"{row[0]}"))
         {
             if (context.Now < deadline && await TryQueryAsync(Tables, database) is { } rows)
             {

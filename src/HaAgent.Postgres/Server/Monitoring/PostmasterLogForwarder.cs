@@ -27,6 +27,7 @@ public sealed class PostmasterLogForwarder : IDisposable
     private const int BatchIntervalMs = 20;
     private const int PollIntervalWithoutWatchMs = 250;
     private const int PollIntervalWithWatchMs = 10_000;
+    private const int IdlePollIntervalMs = 60_000;
 
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
 
@@ -79,11 +80,8 @@ public sealed class PostmasterLogForwarder : IDisposable
             ReportFileErrors(() => _spool.Trim(isIdle));
             _changes.TryAdd(true);
             Thread.Sleep(BatchIntervalMs);
-            isIdle = !Poll.Wait(
-                inotify.Number,
-                Poll.In,
-                isWatched ? PollIntervalWithWatchMs : PollIntervalWithoutWatchMs
-            );
+            var intervalWithWatch = isIdle ? IdlePollIntervalMs : PollIntervalWithWatchMs;
+            isIdle = !Poll.Wait(inotify.Number, Poll.In, isWatched ? intervalWithWatch : PollIntervalWithoutWatchMs);
             _ = Libc.read(inotify.Number, events, AtomicWriteBytes);
         }
     }

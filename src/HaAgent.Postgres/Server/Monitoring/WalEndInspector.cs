@@ -75,7 +75,7 @@ internal sealed class WalEndInspector(ServerClient context, ChildCrashDetector c
     {
         if (_lastCount?.Redo != redo)
         {
-            _lastCount = (redo, DataFileCounter.Count(context.DataDirectory, MaxCountedFiles, MaxCountTime));
+            _lastCount = (redo, RelationFiles.Count(context.DataDirectory, MaxCountedFiles, MaxCountTime));
         }
 
         return _lastCount.Value.Files;
