@@ -130,7 +130,7 @@ internal static class MaintenanceMode
         var timeout = config.LoopWaitSeconds + (context.IsPatronictl ? 0 : retryTimeout);
         string[] remaining = [];
         var cluster = before;
-        for (var second = 0; second <= timeout; second++)
+        for (var waited = TimeSpan.Zero; waited <= TimeSpan.FromSeconds(timeout); waited += GetDelay(waited))
         {
             cluster = await context.Dcs.ReadAsync();
             var lagging = cluster.Members.Where(member => member.ApiUrl is not null && member.Pause != pause);
@@ -146,7 +146,7 @@ internal static class MaintenanceMode
                 return;
             }
 
-            await context.SleepAsync(PollInterval);
+            await context.SleepAsync(GetDelay(waited));
         }
 
         // The message uses patronictl's wording, including the grammatical error.
@@ -156,6 +156,9 @@ internal static class MaintenanceMode
         WarnOfAbsentLeader(context, cluster, pause);
         context.MarkFailed();
     }
+
+    /// <summary>The members normally apply a change within milliseconds, so the first polls follow quickly.</summary>
+    private static TimeSpan GetDelay(TimeSpan waited) => waited < PollInterval ? PollInterval / 20 : PollInterval;
 
     /// <summary>Returns the last leader if it has applied the pause, and has lost its member key since.</summary>
     private static NodeName? FindAbsentLeader(ClusterState cluster) =>

@@ -127,7 +127,7 @@ public class PauseAndResumeCommandTests
             "'resume' request sent, waiting until it is recognized by all nodes\nn1, n2 members didn't recognized pause state after 13 seconds\n",
             result.Out
         );
-        Assert.Equal((1, 15), (result.ExitCode, cluster.Reads));
+        Assert.Equal((1, 34), (result.ExitCode, cluster.Reads)); // 20 of them in the first second
     }
 
     [Fact]
