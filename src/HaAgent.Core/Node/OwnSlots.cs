@@ -14,7 +14,11 @@ internal static class OwnSlots
 {
     /// <summary>Returns whether the slot is, or was, that of a member or of an entry of <c>slots</c>.</summary>
     public static bool Contains(NodeView view, ClusterState cluster, SlotReading slot) =>
-        view.State.Data.Record.OwnSlots.Concat(GetNamed(view, cluster)).Any(slot.Matches);
+        GetAll(view, cluster).Any(slot.Matches);
+
+    /// <summary>Returns the slots of the present and former members and entries of <c>slots</c>.</summary>
+    public static IEnumerable<PermanentSlot> GetAll(NodeView view, ClusterState cluster) =>
+        view.State.Data.Record.OwnSlots.Concat(GetNamed(view, cluster));
 
     /// <summary>Returns the new <see cref="NodeRecord.OwnSlots"/>; the same instance if nothing has changed.</summary>
     public static ImmutableList<PermanentSlot> Update(
@@ -24,8 +28,8 @@ internal static class OwnSlots
     )
     {
         // Forget a slot when it is gone, because another program may reuse its name. Only a probe can show that.
-        var present = view.Sql()?.Slots;
-        var remaining = recorded.Where(own => present?.Any(slot => slot.Matches(own)) != false);
+        var present = view.Sql()?.Slots.ToLookup(slot => slot.Name);
+        var remaining = recorded.Where(own => present?[own.Name].Any(slot => slot.Matches(own)) != false);
 
         // A slot is recorded before it is created, so that a crash of the agent cannot leave it unrecorded.
         var updated = GetNamed(view, cluster).Union(remaining).OrderBy(own => own.Name, StringComparer.Ordinal);

@@ -46,7 +46,8 @@ internal sealed class UnmanagedSlots
 
         // A slot's use on the primary says nothing about its use on the standby that this server has become.
         var previous = sql.InRecovery == _inRecovery ? this : new([], sql.InRecovery);
-        var slots = sql.Slots.Where(slot => !cluster.GetMemberSlotNames().Contains(slot.Name) && !IsCopy(view, slot));
+        var memberSlots = cluster.GetMemberSlotNames().ToHashSet();
+        var slots = sql.Slots.Where(slot => !memberSlots.Contains(slot.Name) && !IsCopy(view, slot));
         return new(
             slots.ToImmutableDictionary(slot => slot.Name, slot => previous.GetUsage(view, slot)),
             sql.InRecovery

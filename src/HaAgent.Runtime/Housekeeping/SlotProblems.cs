@@ -73,10 +73,9 @@ internal static class SlotProblems
             return null;
         }
 
-        var names = OwnSlots.GetNamed(view, cluster).Select(slot => slot.Name).ToList();
-        var occupant = sql.Slots.FirstOrDefault(slot =>
-            names.Contains(slot.Name) && !OwnSlots.Contains(view, cluster, slot)
-        );
+        var names = OwnSlots.GetNamed(view, cluster).Select(slot => slot.Name).ToHashSet();
+        var own = OwnSlots.GetAll(view, cluster).ToLookup(slot => slot.Name);
+        var occupant = sql.Slots.FirstOrDefault(slot => names.Contains(slot.Name) && !own[slot.Name].Any(slot.Matches));
         return occupant is null
             ? null
             : SlotNotReady.Warning(
