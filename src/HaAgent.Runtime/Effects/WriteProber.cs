@@ -32,6 +32,8 @@ internal sealed partial class WriteProber(
 
     private static readonly TimeSpan MaxReplicaInterval = TimeSpan.FromSeconds(10);
 
+    private readonly WakeUp _wake = new();
+    private TimeSpan _plannedInterval;
     private WriteFault _loggedFault;
 
     private Instant Now => Instant.Now(loop.Clock);
@@ -45,25 +47,35 @@ internal sealed partial class WriteProber(
             var delay = WriteHealth.RoundTime;
             if (getView() is { } view)
             {
-                if (Now >= lastRoundAt + GetInterval(view, view.HasValidAuthority()))
+                if (Now >= lastRoundAt + GetInterval(view))
                 {
                     lastRoundAt = Now;
                     await ProbeAsync(view);
                 }
 
-                // Wake up at the leader's interval in any case, because this node may become the leader.
-                var nextRoundAt = lastRoundAt + GetInterval(view, view.HasValidAuthority());
-                delay = Instant.Min(nextRoundAt, Now + GetInterval(view, isLeader: true)) - Now;
+                _plannedInterval = GetInterval(getView() ?? view);
+                delay = lastRoundAt + _plannedInterval - Now;
             }
 
             // Round up, because a timer has a resolution of one millisecond.
             delay = TimeSpan.FromMilliseconds(Math.Max(1, Math.Ceiling(delay.TotalMilliseconds)));
-            await new WakeUp().SleepAsync(alarmClock, Now + delay);
+            await _wake.SleepAsync(alarmClock, Now + delay);
         }
     }
 
-    private TimeSpan GetInterval(NodeView view, bool isLeader)
+    /// <summary>Shortens the wait for the next round if necessary, as when this node has become the leader.</summary>
+    public void OnCycleCompleted()
     {
+        if (getView() is { } view && GetInterval(view) < _plannedInterval)
+        {
+            _wake.Set();
+        }
+    }
+
+    private TimeSpan GetInterval(NodeView view)
+    {
+        var isLeader = view.HasValidAuthority();
+
         // Health checks fail while the leader's server rejects connections, so notice the end of that state quickly.
         if (loop.Node.State.WriteHealth.FailingFor > TimeSpan.Zero || (isLeader && view.IsStartingUp()))
         {

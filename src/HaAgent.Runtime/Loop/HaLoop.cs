@@ -145,6 +145,7 @@ public sealed class HaLoop : IDisposable
         CheckMargins(now);
         var until = _cycle.Run(isTick, _scheduler.NextTick);
         _components.GuardUpdater.Update(_cycle.LastView);
+        _components.WriteProber.OnCycleCompleted();
         _scheduler.ApplyLoweredLoopWait();
         _components.Meter.RecordCycle(Now - now);
         _components.Margins.RecordStall(now, Now);

@@ -73,7 +73,7 @@ public sealed class SimEtcdFaultTests
                 );
             }
 
-            const int MemberListReads = 5; // one after every second renewal
+            const int MemberListReads = 1; // one in 30 s
             Assert.Equal(20 + MemberListReads, dcs.RoundTrips.Count - before);
             Assert.IsType<DcsReading.Available>(dcs.Latest);
         });

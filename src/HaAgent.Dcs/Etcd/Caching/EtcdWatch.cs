@@ -47,6 +47,14 @@ internal sealed class EtcdWatch(EtcdConnection connection, KeyCacheRefresher ref
         connection.Freshness.RaiseIfChanged();
     }
 
+    /// <summary>A session cannot count as stuck before its last progress has become too old.</summary>
+    private TimeSpan GetStallCheckDelay(EtcdWatchSession session)
+    {
+        var now = connection.Now;
+        return Instant.Max(now + StallCheckInterval, session.LastProgressAt + connection.Freshness.Timing.MaxCacheAge)
+            - now;
+    }
+
     /// <summary>
     /// Runs one session and returns the reason why it ended. A session that makes no progress for too long is canceled,
     /// and is abandoned if it ignores the cancellation.
@@ -66,7 +74,11 @@ internal sealed class EtcdWatch(EtcdConnection connection, KeyCacheRefresher ref
         while (
             await Task.WhenAny(
                 running,
-                Task.Delay(isCanceled ? CancellationTimeout : StallCheckInterval, clock, CancellationToken.None)
+                Task.Delay(
+                    isCanceled ? CancellationTimeout : GetStallCheckDelay(session),
+                    clock,
+                    CancellationToken.None
+                )
             ) != running
         )
         {

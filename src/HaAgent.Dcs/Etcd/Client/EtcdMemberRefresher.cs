@@ -9,9 +9,9 @@ internal sealed class EtcdMemberRefresher(EtcdConnection connection)
 {
     /// <summary>
     /// etcd does not announce a change of its members, and the agent must know a new one before the last known one is
-    /// removed. The interval is just below the default <c>loop_wait</c>, so that a refresh follows each periodic read.
+    /// removed. With the default <c>loop_wait</c>, a refresh follows every third periodic read.
     /// </summary>
-    private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(9);
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(29);
 
     private readonly RepeatFilter _memberLists = new();
     private Instant _nextRefreshAt = Instant.Zero;

@@ -30,6 +30,12 @@ internal sealed class AgentChecks(
             {
                 MayBlock = false,
             },
+            new("the passwords", Question.Security, CheckSchedule.OnChange, context =>
+                Task.FromResult(HostChecks.CheckPasswords(context.Options.Local.Root))
+            )
+            {
+                MayBlock = false,
+            },
             new("the disks", Question.Writes, CheckSchedule.Periodic, context =>
                 Task.FromResult(disks.Run(context.Earlier).Select(finding => finding.ForRole(context.IsLeader)))
             ),
@@ -64,7 +70,6 @@ internal sealed class AgentChecks(
     private IEnumerable<Finding> CheckAgent(CheckContext context) =>
         [
             .. HostChecks.CheckApi(context.Options.Rest),
-            .. HostChecks.CheckPasswords(context.Options.Local.Root),
             .. HostChecks.CheckFencing(context.Options.Local.Root, guard.Latest.IsOff, guard.Watchdog.DeviceError),
             .. HostChecks.CheckRewind(context),
             .. HostChecks.CheckJournal(events.Journal.Fault),
