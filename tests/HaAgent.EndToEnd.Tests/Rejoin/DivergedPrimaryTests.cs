@@ -90,10 +90,12 @@ public class DivergedPrimaryTests : ClusterTestBase
         await Cluster.KillHostAndRevokeLeaseAsync(node);
         await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: node);
         await WriteInSingleUserModeAsync(node, "CREATE TABLE lost ()");
+        var stepLogs = Directory.CreateDirectory(node.DataDirectory + ".haagent-logs");
 
         node.Start();
         await Cluster.WaitUntilStreamingAsync(node, LongTimeout);
         Assert.True(HasLastWords());
+        Assert.True(Directory.Exists(stepLogs.FullName), "The logs of the operations must stay in their place.");
 
         var markerFile = Path.Combine(node.DataDirectory, "left behind");
         await File.WriteAllTextAsync(markerFile, "", TestContext.Current.CancellationToken);

@@ -7,8 +7,8 @@ namespace HaAgent.Postgres.Provisioning.Directories;
 
 /// <summary>Keeps the logs that a stopped server has in its data directory across a rewind or a rebuild.</summary>
 /// <remarks>
-/// The files wait in <c>NAME.haagent-logs</c>, where they also survive a crash of the agent. They are moved and not
-/// linked, because pg_rewind overwrites a file in place. A failure is logged, and never prevents the repair.
+/// The files wait in <c>NAME.haagent-server-logs</c>, where they also survive a crash of the agent. They are moved and
+/// not linked, because pg_rewind overwrites a file in place. A failure is logged, and the repair continues.
 /// </remarks>
 internal sealed class ServerLogs(ServerSettings context)
 {
@@ -20,7 +20,7 @@ internal sealed class ServerLogs(ServerSettings context)
         AttributesToSkip = FileAttributes.ReparsePoint,
     };
 
-    private string Aside => SidecarFile.GetPath(context.Options, "logs");
+    private string Aside => SidecarFile.GetPath(context.Options, "server-logs");
 
     /// <summary>Moves the logs out of the data directory.</summary>
     public void MoveAside() => Run("keeping the server's logs", () =>
