@@ -4,7 +4,6 @@ using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules.Fencing;
 using HaAgent.Core.State.Lease;
 using HaAgent.Core.State.Repair;
-using HaAgent.Core.State.Server;
 using HaAgent.Model.Server;
 using HaAgent.Shared.Nodes;
 

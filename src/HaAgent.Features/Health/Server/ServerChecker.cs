@@ -133,15 +133,9 @@ public sealed class ServerChecker
         }
 
         List<Finding> findings = [];
-        List<FindingKind> failed = [];
         foreach (var check in checks)
         {
-            var found = await RunCheckAsync(session, check, member);
-            findings.AddRange(found);
-            if (Array.Exists(found, finding => finding.Kind == FindingCatalog.NotChecked))
-            {
-                failed.Add(check.Kind);
-            }
+            findings.AddRange(await RunCheckAsync(session, check, member));
         }
 
         if (needsConversion)
@@ -149,10 +143,7 @@ public sealed class ServerChecker
             await session.ExecuteAsync("RESET client_encoding");
         }
 
-        var kept = member.Earlier.Where(old =>
-            failed.Contains(old.Kind) && !findings.Exists(other => other.Cause == old.Cause)
-        );
-        return [.. findings, .. kept];
+        return findings;
     }
 
     private static async Task<Finding[]> RunCheckAsync(SqlSession session, SqlCheck check, CheckedMember member)

@@ -87,7 +87,7 @@ public static class ServerSection
     /// <summary>Returns whether the parameter belongs in the configuration that all members share.</summary>
     internal static bool IsShared(string name, string value)
     {
-        // The server's own standbys follow this host, so another primary would wait for them in vain.
+        // The server's own standbys follow this host, so another primary would wait for them forever.
         var namesStandbys = name is "synchronous_standby_names" or "synchronized_standby_slots";
         if (IsLocal(name) || ManagedParameters.Contains(name) || namesStandbys)
         {
