@@ -7,7 +7,7 @@
 
 # The rollout of an interrupted run may still be in progress.
 - name: Roll out the settings
-  ansible.builtin.command: "{{ _haagent_ctl }} rollout {{ _haagent_drain_options }}"
+  ansible.builtin.command: "{{ _haagent_ctl }} rollout {{ _haagent_rollout_options }}"
   register: _haagent_rollout
   until: "'the rollout is running' not in _haagent_rollout.stderr"
   retries: "{{ _haagent_retries }}"

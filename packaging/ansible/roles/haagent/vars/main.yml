@@ -16,8 +16,9 @@ _haagent_ctl: haagentctl -c /etc/haagent/haagent.yml
 _haagent_psql: >-
   runuser -u postgres -- {{ _haagent_bin_dir }}/psql -XAt -h /run/postgresql -p {{ _haagent_ports.postgresql }}
 _haagent_etcdctl: /usr/local/sbin/haagent-etcdctl
+_haagent_rollout_options: --drain-time {{ haagent_drain_time }} --force --reason Ansible
 # The role drains a member to stop its agent, and leaves etcd running meanwhile.
-_haagent_drain_options: --drain-time {{ haagent_drain_time }} --allow-quorum-loss --force --reason Ansible
+_haagent_drain_options: "{{ _haagent_rollout_options }} --allow-quorum-loss"
 _haagent_retries: "{{ haagent_timeout | int // 2 }}"
 # Stops an etcd whose data is abandoned. Without a quorum it can ignore SIGTERM, and systemd would wait for 90 s. The
 # pending stop keeps systemd from restarting it. Both "kill" and "reset-failed" fail if it has already ended.
