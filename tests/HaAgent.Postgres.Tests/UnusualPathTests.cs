@@ -5,7 +5,7 @@ using HaAgent.Platform.FileSystem;
 using HaAgent.Postgres.Configuration.Files;
 using HaAgent.Postgres.Configuration.Parameters;
 using HaAgent.Postgres.Configuration.Settings;
-using HaAgent.Postgres.Replication.Rewind;
+using HaAgent.Postgres.Server.Lifecycle;
 using HaAgent.Postgres.Server.Processes;
 using HaAgent.Testing;
 using HaAgent.Testing.Processes;

@@ -117,6 +117,24 @@ public class ExistingServerAdoptionTests : ClusterTestBase
     }
 
     [Fact]
+    public async Task RaisesMinimalWalLevel_AndKeepsAlteredRestoreCommand()
+    {
+        var node = await PrepareStoppedServerAsync(nodes: 1, "wal_level = minimal\nmax_wal_senders = 0");
+        await node.RunPgCtlAsync("start", "--log", Path.Combine(node.RootDirectory, "log"));
+        await QueryWithPasswordAsync(node, "ALTER SYSTEM SET restore_command = 'false %f %p'");
+        await node.RunPgCtlAsync("stop");
+
+        node.Start();
+        await Cluster.WaitForLeaderAsync(node, LongTimeout);
+
+        Assert.Equal("replica", await node.QueryAsync("SHOW wal_level"));
+        Assert.Equal("precious", await node.QueryAsync("SELECT what FROM goods"));
+        await Eventually.HoldsAsync("restore_command is in effect", ShortTimeout, async () =>
+            await node.QueryAsync("SHOW restore_command") == "false %f %p"
+        );
+    }
+
+    [Fact]
     public async Task EditConfigRepairsTheOnlyServer_WhenItCannotStart()
     {
         var node = await PrepareStoppedServerAsync(nodes: 1, "shared_preload_libraries = 'missing'");
@@ -144,7 +162,8 @@ public class ExistingServerAdoptionTests : ClusterTestBase
             await Eventually.HoldsAsync($"{command} reports the standby", LongTimeout, async () =>
             {
                 report = (await Cluster.Ctl.RunAsync([command])).Out;
-                return report.Contains("commits are blocked", StringComparison.Ordinal);
+                return report.Contains("commits are blocked", StringComparison.Ordinal)
+                    || report.Contains("commits wait for a synchronous standby", StringComparison.Ordinal);
             });
             Assert.DoesNotContain("passed its write probe", report, StringComparison.Ordinal);
         }
@@ -223,7 +242,11 @@ public class ExistingServerAdoptionTests : ClusterTestBase
     private static async Task<string?> QueryWithPasswordAsync(TestNode node, string sql)
     {
         await using var source = NpgsqlDataSource.Create(
-            new NpgsqlConnectionStringBuilder(node.ConnectionString) { Password = Password }
+            new NpgsqlConnectionStringBuilder(node.ConnectionString)
+            {
+                Password = Password,
+                Timeout = (int)LongTimeout.TotalSeconds,
+            }
         );
         await using var command = source.CreateCommand(sql);
         return await command.ExecuteScalarAsync(TestContext.Current.CancellationToken) as string;

@@ -102,7 +102,7 @@ public sealed class OwnParameters
             {
                 Append(autoConf, name, value);
             }
-            else if (isOnCommandLine && !IsStored(name, value))
+            else if ((isOnCommandLine && !IsStored(name, value)) || IsAlteredRecoveryCommand(name))
             {
                 Append(GetCurrentBaseFile(), name, value);
             }
@@ -113,9 +113,9 @@ public sealed class OwnParameters
     /// <remarks>With <c>ssl</c> but without its certificate, which stays local, a replica would not start.</remarks>
     private static bool IsStored(string name, string value)
     {
-        string[] hostSpecificEndings = ["_file", "_keyfile", "_dir", "_directory", "_command"];
-        var isHostSpecific =
-            name == "ssl" || hostSpecificEndings.Any(ending => name.EndsWith(ending, StringComparison.Ordinal));
+        string[] hostSpecificEndings = ["_file", "_keyfile", "_dir", "_directory", "_path", "_command"];
+        var hasSuchEnding = hostSpecificEndings.Any(ending => name.EndsWith(ending, StringComparison.Ordinal));
+        var isHostSpecific = name == "ssl" || (hasSuchEnding && name != "search_path");
         var isUtf8 = !value.Contains('\uFFFD', StringComparison.Ordinal);
         return ServerSection.IsShared(name, value) && isUtf8 && !isHostSpecific && !RecoveryParameters.Contains(name);
     }
@@ -145,6 +145,11 @@ public sealed class OwnParameters
 
     private static string? GetDefault(string name) =>
         ControlledParameters.Defaults.FirstOrDefault(pair => pair.Key == name).Value;
+
+    /// <summary>The agent removes all recovery settings from <c>postgresql.auto.conf</c>.</summary>
+    private bool IsAlteredRecoveryCommand(string name) =>
+        name is "restore_command" or "archive_cleanup_command" or "recovery_end_command"
+        && _altered.FindEffective(name) is not null;
 
     private string? GetValueOrDefault(string name) => _values.GetValueOrDefault(name) ?? GetDefault(name);
 

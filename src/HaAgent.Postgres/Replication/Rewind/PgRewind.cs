@@ -6,6 +6,7 @@ using HaAgent.Postgres.Connections.Libpq;
 using HaAgent.Postgres.Connections.Sql;
 using HaAgent.Postgres.Provisioning.Directories;
 using HaAgent.Postgres.Server.Control;
+using HaAgent.Postgres.Server.Lifecycle;
 using HaAgent.Postgres.Server.Monitoring;
 using HaAgent.Postgres.Server.Processes;
 using HaAgent.Postgres.Wal.Archiving;

@@ -25,6 +25,7 @@ internal sealed class PostmasterStarter(
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
 
     private readonly PostmasterLauncher _launcher = new(context);
+    private readonly SingleUserRecovery _singleUser = new(context);
 
     /// <summary>Starts the server unless it is already running, and waits until it is ready.</summary>
     /// <param name="spawnDeadline">The latest time at which the postmaster may be spawned.</param>
@@ -66,6 +67,11 @@ internal sealed class PostmasterStarter(
 
             await context.PgCtl.EndLastRequestAsync();
             context.Configuration.RefreshBinDirectory();
+            if (!plan.AsPrimary && await _singleUser.RaiseMinimalWalLevelAsync(cancellationToken) is { } problem)
+            {
+                return Failed($"wal_level could not be raised from minimal: {problem.Text}");
+            }
+
             return await StartAsync(plan, spawnDeadline, readyDeadline, killCount, cancellationToken);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)

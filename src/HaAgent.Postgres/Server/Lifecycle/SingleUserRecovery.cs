@@ -1,3 +1,4 @@
+using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Platform.Processes;
 using HaAgent.Postgres.Configuration.Files;
@@ -6,10 +7,10 @@ using HaAgent.Postgres.Connections.Sql;
 using HaAgent.Postgres.Server.Control;
 using HaAgent.Postgres.Server.Monitoring;
 
-namespace HaAgent.Postgres.Replication.Rewind;
+namespace HaAgent.Postgres.Server.Lifecycle;
 
 /// <summary>
-/// Runs crash recovery in a single-user backend, so that pg_rewind finds a cleanly shut down data directory.
+/// Runs a single-user backend, which completes any crash recovery and shuts down cleanly, as pg_rewind requires.
 /// </summary>
 /// <remarks>
 /// Single-user mode does not support standby mode, so the signal files are removed. The next start recreates them.
@@ -19,7 +20,28 @@ internal sealed class SingleUserRecovery(ServerContext context)
 {
     /// <summary>Runs the recovery.</summary>
     /// <returns>An error message, or null if the data directory was recovered.</returns>
-    public async Task<ErrorMessage?> RunAsync(CancellationToken cancellationToken)
+    public Task<ErrorMessage?> RunAsync(CancellationToken cancellationToken) => RunAsync([], cancellationToken);
+
+    /// <summary>
+    /// Records a higher <c>wal_level</c> in the control file of a former primary that ran with <c>minimal</c>.
+    /// PostgreSQL would otherwise refuse to start it in recovery. Does nothing for any other server.
+    /// </summary>
+    /// <returns>An error message, or null if there was none.</returns>
+    public async Task<ErrorMessage?> RaiseMinimalWalLevelAsync(CancellationToken cancellationToken)
+    {
+        var directory = new DataDirectoryReader(context.Options, context.CreationMarker, context.RewindMarker).Read();
+        if (directory is not DataDirectory.Initialized { WasPrimary: true, HasBackupLabel: false })
+        {
+            return null;
+        }
+
+        var control = await context.ControlData.ReadAsync(cancellationToken);
+        return control.GetValueOrDefault("wal_level setting") == "minimal"
+            ? await RunAsync(["-c", "wal_level=replica"], cancellationToken)
+            : null;
+    }
+
+    private async Task<ErrorMessage?> RunAsync(string[] overrides, CancellationToken cancellationToken)
     {
         File.Delete(Path.Combine(context.DataDirectory, DataDirectoryReader.StandbySignal));
         File.Delete(Path.Combine(context.DataDirectory, "recovery.signal"));
@@ -54,6 +76,7 @@ internal sealed class SingleUserRecovery(ServerContext context)
             "wal_keep_size=2147483647",
             "-c",
             "lc_messages=C",
+            .. overrides,
             "template1",
         ]);
         var command = new Command(context.Configuration.GetToolPath("postgres"), arguments)
