@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Model.Findings;
+using HaAgent.Postgres.Configuration.Parameters;
 using HaAgent.Postgres.Connections.Sql;
 
 namespace HaAgent.Features.Health.Server;
@@ -126,19 +127,7 @@ internal static class SettingChecks
     public static readonly SqlCheck Overrides = new(
         FindingCatalog.ParameterOverridden,
         $"SELECT name, setting FROM {FileSettings} WHERE sourcefile LIKE '%{AutoConf}'",
-        (row, member) =>
-            row[0] is string name
-            && member.Parameters.TryGetValue(name, out var configured)
-            && configured != row[1] as string
-            && !member.Configuration.DerivedParameters.Contains(name)
-                ? Report(
-                    FindingCatalog.ParameterOverridden,
-                    $"the configured {name} is overridden",
-                    member,
-                    name,
-                    AutoConf
-                )
-                : null
+        (row, member) => JudgeOverride($"{row[0]}", row[1] as string, member)
     );
 
     /// <remarks>
@@ -153,7 +142,7 @@ internal static class SettingChecks
            AND current_setting('config_file') <> ANY (ARRAY[s.sourcefile, f.sourcefile])
         """,
         (row, member) =>
-            member.PendingRestart.Contains($"{row[0]}")
+            member.PendingRestart.Contains($"{row[0]}") || ControlledParameters.IsOnCommandLine($"{row[0]}")
                 ? null
                 : FindingCatalog.PendingRestart.Warning(
                     $"a restart is pending for {row[0]}",
@@ -162,6 +151,20 @@ internal static class SettingChecks
                     member.Commands.Restart()
                 )
     );
+
+    private static Finding? JudgeOverride(string name, string? altered, CheckedMember member)
+    {
+        var differs = member.Parameters.TryGetValue(name, out var configured) && configured != altered;
+        if (!differs || member.Configuration.DerivedParameters.Contains(name))
+        {
+            return null;
+        }
+
+        var cause = ControlledParameters.IsOnCommandLine(name)
+            ? $"{name} counts only in the dynamic configuration, so its other value has no effect"
+            : $"the configured {name} is overridden";
+        return Report(FindingCatalog.ParameterOverridden, cause, member, name, AutoConf);
+    }
 
     private static Finding JudgeLibraries(object?[] row, CheckedMember member)
     {
