@@ -41,7 +41,9 @@ internal static class ReplicationProblems
             return AskOperator(view, CommitsBlocked, Cause, Waits.StrictMode, view.Self);
         }
 
-        if (UnmanagedStandbys.BlockCommits(view) && !isPlanned)
+        // That check knows where the parameter is set, so its finding has the better remedy.
+        var isReportedByCheck = view.CheckFindings.Any(finding => finding.Kind == CommitsWaiting);
+        if (UnmanagedStandbys.BlockCommits(view) && !isPlanned && !isReportedByCheck)
         {
             return CommitsBlocked.Critical(
                 "commits are blocked: a standby in synchronous_standby_names is missing or confirms no WAL",
