@@ -25,6 +25,7 @@ public class LocalCommitTests : ClusterTestBase
             ALTER DATABASE shop SET synchronous_commit = 'LOCAL';
             ALTER ROLE "O'App" SET synchronous_commit = off;
             ALTER ROLE batch IN DATABASE postgres SET synchronous_commit = false;
+            ALTER ROLE careful SET app.synchronous_commit = off;
             ALTER ROLE careful SET synchronous_commit = remote_apply
             """
         );

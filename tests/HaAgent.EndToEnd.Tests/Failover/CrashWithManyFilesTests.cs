@@ -15,7 +15,8 @@ public class CrashWithManyFilesTests : ClusterTestBase
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
         await primary.QueryAsync(
-            "COPY (SELECT WHERE false) TO PROGRAM 'mkdir base/90000 && cd base/90000 && seq 20000 60000 | xargs touch'"
+            "COPY (SELECT WHERE false) TO PROGRAM 'mkdir base/90000 && cd base/90000 && seq 20000 60000 | xargs touch'",
+            2 * LongTimeout
         );
 
         LinuxProcesses.Send(primary.FindPostmasterPid()!.Value, Signal.Kill);

@@ -150,7 +150,8 @@ internal static class PostgresQueries
          CROSS JOIN pg_control_recovery() m
          CROSS JOIN (SELECT count(*) > 0 AS has_any,
                             (json_agg(json_build_array({DefaultTarget})) FILTER (
-                                WHERE setconfig::text ~* 'synchronous_commit=(local|off|false|no|0)'
+                                WHERE EXISTS (SELECT FROM unnest(setconfig) item
+                                               WHERE item ~* '^synchronous_commit=(local|off|false|no|0)$')
                             ))::text AS local_targets
                        FROM pg_db_role_setting WHERE setconfig::text LIKE '%synchronous_commit=%') overrides
           LEFT JOIN pg_stat_get_wal_receiver() w ON true
