@@ -1,5 +1,4 @@
 using HaAgent.Model.Formats;
-using HaAgent.Postgres.Replication.Rewind;
 using HaAgent.Postgres.Server.Lifecycle;
 using HaAgent.Postgres.Server.Processes;
 using HaAgent.Postgres.Wal.Archiving;
