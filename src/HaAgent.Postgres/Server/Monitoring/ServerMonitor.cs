@@ -220,6 +220,14 @@ internal sealed class ServerMonitor : IAsyncDisposable
             result = await probe.ProbeAsync(PidFile, server, deadline);
         }
 
+        // A session can outlive a crashed postmaster for a moment, and then shows no WAL senders. Such a reading would
+        // remove the standbys from /sync, so that none of them could be elected.
+        var isAnswered = result.Reading is SqlReading.Answered;
+        if (isAnswered && server is ServerProcess.Running queried && _context.Postmaster.HasExited(queried))
+        {
+            return (new SqlReading.Unknown("PostgreSQL is not running"), result.Version);
+        }
+
         // A standby that cannot be promoted must not appear as a candidate.
         if (server is ServerProcess.Unknown && result.Reading is not SqlReading.Answered { InRecovery: false })
         {
