@@ -52,6 +52,7 @@ internal sealed class GuardSupervisor : IDisposable
     private readonly ILogger _log;
     private readonly ManualResetEventSlim _stop = new();
     private readonly Thread _thread;
+    private volatile GuardProcess? _monitored;
     private long _missingSince;
     private volatile bool _isRecordAuthoritative;
 
@@ -97,6 +98,9 @@ internal sealed class GuardSupervisor : IDisposable
     public void Dispose()
     {
         _stop.Set();
+
+        // The thread waits for the guard's exit, and would otherwise notice the request only at its next check.
+        KillIfDisarmed(_monitored);
         if (_thread.IsAlive)
         {
             _thread.Join();
@@ -121,6 +125,7 @@ internal sealed class GuardSupervisor : IDisposable
             previousGuard?.Kill(); // Kill the previous guard only now that its replacement is working.
             previousGuard?.Dispose();
             previousGuard = null;
+            _monitored = guard;
             SetGuardPresent(isPresent: true);
             if (MonitorUntilShutdown(guard))
             {
@@ -132,14 +137,18 @@ internal sealed class GuardSupervisor : IDisposable
             SetGuardPresent(isPresent: false);
         }
 
-        // If the record is disarmed, the guard is no longer needed. If it is armed, the guard must outlive the agent.
+        KillIfDisarmed(guard);
+        previousGuard?.Dispose();
+        guard?.Dispose();
+    }
+
+    /// <summary>At the agent's exit, a guard is no longer needed unless a deadline is armed.</summary>
+    private void KillIfDisarmed(GuardProcess? guard)
+    {
         if (_deadlineRecord.State == DeadlineState.Disarmed)
         {
             guard?.Kill();
         }
-
-        previousGuard?.Dispose();
-        guard?.Dispose();
     }
 
     private string DataDirectory => Encoding.UTF8.GetString(_deadlineRecord.GetDataDirectory());
@@ -211,7 +220,7 @@ internal sealed class GuardSupervisor : IDisposable
                 hasTerminatedOthers = TryTerminateOtherGuards(guard);
             }
 
-            if (guard.WaitForExit(CheckInterval))
+            if (guard.WaitForExit(CheckInterval) && !_stop.IsSet)
             {
                 GuardLog.Exited(_log, guard.Pid);
                 return false;
