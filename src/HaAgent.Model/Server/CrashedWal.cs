@@ -16,7 +16,7 @@ public sealed record CrashedWal(WalPosition Final, ByteCount RedoSize)
     /// </summary>
     public static readonly ByteCount RedoPerSecond = ByteCount.FromMebibytes(32);
 
-    /// <summary>The number of files that recovery is assumed to open and flush in one second, before it replays.</summary>
+    /// <summary>The number of files that recovery is assumed to flush in one second, before it replays.</summary>
     public const int FilesPerSecond = 20_000;
 
     /// <summary>The number of data files; a lower bound if there are very many.</summary>

@@ -45,5 +45,8 @@ public class LocalCommitTests : ClusterTestBase
             });
             Assert.DoesNotMatch("careful|are protected|lose no acknowledged", output);
         }
+
+        var findings = (await Cluster.Ctl.RunAsync(["doctor", "-f", "json"])).Out;
+        Assert.Contains("commits_not_synchronous", findings, StringComparison.Ordinal);
     }
 }

@@ -69,7 +69,7 @@ internal static class CrashSuccessor
     public static bool CanReceiveQuickly(PolledStandby standby, CrashedWal wal) =>
         MissingWal.CanReceive(standby, wal.Final) && wal.Final.Lsn.AheadOf(standby.Status.Position) <= MaxTransferSize;
 
-    /// <summary>Returns whether the standby would need at most half as long for its replay as the local recovery.</summary>
+    /// <summary>Returns whether the standby's replay would take at most half as long as the local recovery.</summary>
     public static bool IsSuitable(CrashedWal wal, PolledStandby standby) =>
         wal.Final.Lsn.AheadOf(standby.Status.Replayed).Value <= wal.RecoveryWork.Value / 2;
 

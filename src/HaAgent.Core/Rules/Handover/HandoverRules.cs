@@ -278,7 +278,7 @@ internal static class HandoverRules
         return view.At >= deadline || (!view.IsDcsUnavailable() && GetCandidates(view, handover).IsEmpty);
     }
 
-    /// <summary>Returns whether every other member that could lead has refused a connection since the shutdown.</summary>
+    /// <summary>Returns whether each member that could lead has refused a connection since the shutdown.</summary>
     /// <remarks>Their member keys outlast their agents by up to <c>ttl</c>.</remarks>
     private static bool HaveAllAgentsStopped(NodeView view, Switchover handover) =>
         Candidates.GetFailoverTargets(view) is { IsEmpty: false } members

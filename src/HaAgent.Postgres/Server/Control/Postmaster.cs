@@ -202,7 +202,7 @@ internal sealed class Postmaster : IDisposable
     public bool Signal(ServerProcess.Running expected, int signal) =>
         _state is { Tracked: { } tracked } state && state.Process == expected && tracked.Signal(signal);
 
-    /// <summary>Returns whether the postmaster has exited, even if <see cref="Process"/> does not show it yet.</summary>
+    /// <summary>Returns whether the postmaster has exited, even before <see cref="Process"/> shows it.</summary>
     public bool HasExited(ServerProcess.Running server) => !Signal(server, signal: 0) || ProcFs.IsZombie(server.Pid);
 
     /// <summary>Records that the exit of the current postmaster is expected.</summary>

@@ -20,7 +20,7 @@ internal static class RelationFiles
         IgnoreInaccessible = false,
     };
 
-    /// <summary>Returns the number of directory entries that were found until a limit, an error or the timeout.</summary>
+    /// <summary>Counts the directory entries until the limit, an error or the timeout.</summary>
     /// <remarks>A faulty tablespace must not keep the caller from reading the WAL, so another thread counts.</remarks>
     public static int Count(string dataDirectory, int limit, TimeSpan timeout)
     {

@@ -70,7 +70,7 @@ internal sealed class WalEndInspector(ServerClient context, ChildCrashDetector c
         return directory.HasBackupLabel && !end.Lsn.IsKnown ? directory.Checkpoint : end;
     }
 
-    /// <summary>Counts once for each crash, because the directory is polled many times until the server is back.</summary>
+    /// <summary>Counts once for each crash, because the directory is polled until the server is back.</summary>
     private int CountDataFiles(Lsn redo)
     {
         if (_lastCount?.Redo != redo)

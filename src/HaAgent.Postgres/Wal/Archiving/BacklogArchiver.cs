@@ -24,7 +24,7 @@ internal sealed class BacklogArchiver : IAsyncDisposable
     /// <summary>Reading <c>archive_command</c> starts two processes, which takes longer than many commands.</summary>
     private static readonly TimeSpan MaxCommandAge = TimeSpan.FromSeconds(1);
 
-    /// <summary>Listing a long backlog for each retry would use much CPU time during an outage of the archive.</summary>
+    /// <summary>Each retry lists the backlog, so a long one is retried less often.</summary>
     private const int FilesPerExtraSecondOfDelay = 4000;
 
     private readonly ServerContext _context;
