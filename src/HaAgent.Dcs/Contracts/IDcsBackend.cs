@@ -18,7 +18,7 @@ public interface IDcsBackend
     /// <param name="clock">Measures lease deadlines, so it must keep counting while the host is suspended.</param>
     IAgentDcs Start(Timing timing, TimeProvider clock, Random random, ILogger log);
 
-    /// <summary>Returns the backend for a node that has read the DCS before this agent started.</summary>
+    /// <summary>Returns the backend for the agent, whose node may have read the DCS before it started.</summary>
     /// <param name="mark">The mark from the node record; the default value if there is none.</param>
     /// <param name="previousClusterId">The ID of the DCS that the node has used before that one; 0 if none.</param>
     IDcsBackend WithRecordedMark(DcsMark mark, ulong previousClusterId) => this;

@@ -23,7 +23,7 @@ internal sealed class EtcdBackend(EtcdOptions options) : IDcsBackend
         new EtcdDcs(options, new(options, CacheTiming.From(timing), clock, random, log));
 
     public IDcsBackend WithRecordedMark(DcsMark mark, ulong previousClusterId) =>
-        new EtcdBackend(options with { RecordedMark = mark, PreviousClusterId = previousClusterId });
+        new EtcdBackend(options with { RecordedMark = mark, PreviousClusterId = previousClusterId, IsAgent = true });
 
     public Task ResolveHostsAsync(CancellationToken cancellationToken) =>
         Task.WhenAll(options.Endpoints.Select(url => HostResolver.Shared.PrepareAsync(url, cancellationToken)));

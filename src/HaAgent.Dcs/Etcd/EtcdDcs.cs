@@ -30,6 +30,8 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs, IDcsTakeover
     private readonly EtcdLeaderLock _leaderLock;
     private readonly LeaderLeaseObserver _leaderLease;
     private readonly HedgedRefresh _hedgedRefresh;
+    private readonly HostsFileUpdater _hostsFile;
+    private readonly EtcdMemberRefresher _members;
     private readonly EtcdWatch _watch;
     private readonly DcsKeys _keys;
     private readonly NodeName _self;
@@ -49,7 +51,9 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs, IDcsTakeover
         _leaderLock = new EtcdLeaderLock(connection, _client, _lease, refresher, options, Ownership);
         _leaderLease = new LeaderLeaseObserver(_connection);
         _hedgedRefresh = new HedgedRefresh(connection, refresher);
-        _watch = new EtcdWatch(connection, refresher);
+        _hostsFile = new HostsFileUpdater(connection, Cache) { File = options.IsAgent ? options.HostsFile : null };
+        _members = new EtcdMemberRefresher(connection, _hostsFile);
+        _watch = new EtcdWatch(connection, refresher, _members);
 
         // In Patroni, a section with this name selects the v2 API.
         JoinCheck = options.SectionName == "etcd" ? new EtcdV2Check(this, options, connection.Log) : null;
@@ -207,7 +211,8 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs, IDcsTakeover
 
     /// <summary>
     /// Switches to the addresses and certificates of a reloaded configuration, and to its user name and password as
-    /// soon as etcd accepts them. A change to any other etcd setting requires a restart of the agent.
+    /// soon as etcd accepts them. Also refreshes the member list. A change to any other etcd setting requires a restart
+    /// of the agent.
     /// </summary>
     public async Task ReloadOptionsAsync(EtcdOptions reloaded, CancellationToken cancellationToken)
     {
@@ -224,8 +229,10 @@ internal sealed class EtcdDcs : CachingDcs, IAgentDcs, IDcsTakeover
         else if (reloaded.Endpoints[0].Scheme != EtcdOptions.SrvScheme)
         {
             _connection.Endpoints.UpdateFromConfiguration(reloaded.Endpoints, reloaded.DiscoverMembers);
+            _hostsFile.File = _options.IsAgent ? reloaded.HostsFile : null;
         }
 
+        _members.RequestRefresh();
         if (reloaded.User is { } user && _connection.Login.SetPendingUser(user))
         {
             var attempt = _connection.CreateAttempt(_connection.Endpoints.Current, cancellationToken);

@@ -22,7 +22,7 @@ internal static class DcsSchema
     public static readonly SettingType<string> Address = Scalar
         .Named("HOST or HOST:PORT (with an IPv6 address in brackets)")
         .Where(text => !text.Contains("://", StringComparison.Ordinal), "is a URL. Write host:port, or use url")
-        .Where(text => Uri.CheckHostName(ValueParsers.ParseHostAndPort(text, 0)?.Host) != UriHostNameType.Unknown);
+        .Where(IsAddress);
 
     public static readonly SettingSection Tls = new("") { Traits = Traits };
 
@@ -56,6 +56,10 @@ internal static class DcsSchema
             Name = $"a URL, such as http://host:{defaultPort} or https://host:{defaultPort}",
             Traits = Hidden,
         };
+
+    /// <summary>Returns whether a text is a valid <see cref="Address"/>.</summary>
+    public static bool IsAddress(string text) =>
+        Uri.CheckHostName(ValueParsers.ParseHostAndPort(text, 0)?.Host) != UriHostNameType.Unknown;
 
     /// <summary>Converts a valid <see cref="Address"/> to a URL. Without a scheme, it uses plain HTTP.</summary>
     public static UriBuilder ToUrl(string? scheme, string address, int defaultPort)

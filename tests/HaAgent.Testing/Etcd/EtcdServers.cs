@@ -52,10 +52,19 @@ public sealed class EtcdServers : DcsServers
     public async Task ReplaceAsync(EtcdServer old, string directory)
     {
         await RemoveAsync(old);
-        var name = $"{old.Name}-new";
+        _members.Add(await StartNewMemberAsync($"{old.Name}-new", directory));
+        await WaitUntilHealthyAsync();
+    }
+
+    /// <summary>Adds and starts a learner. The caller disposes it, because <see cref="Members"/> omits it.</summary>
+    /// <param name="directory">The directory for the new member's data and log.</param>
+    public Task<EtcdServer> AddLearnerAsync(string directory) => StartNewMemberAsync("learner", directory, "--learner");
+
+    private async Task<EtcdServer> StartNewMemberAsync(string name, string directory, params string[] options)
+    {
         var ports = new EtcdPorts(Ports.Lease(), Ports.Lease(), Ports.Lease());
         var peerUrl = $"http://127.0.0.1:{ports.Peer}";
-        await ChangeMembersAsync("add", name, "--peer-urls", peerUrl);
+        await ChangeMembersAsync(["add", name, "--peer-urls", peerUrl, .. options]);
         var peers = Members
             .Select(member => $"{member.Name}=http://127.0.0.1:{member.PeerPort}")
             .Append($"{name}={peerUrl}");
@@ -66,10 +75,9 @@ public sealed class EtcdServers : DcsServers
             ports,
             string.Join(',', peers)
         );
-        _members.Add(added);
         added.JoinExistingCluster();
         added.Start();
-        await WaitUntilHealthyAsync();
+        return added;
     }
 
     /// <summary>Removes a stopped member, deletes its data, and adds it again. The caller starts it.</summary>

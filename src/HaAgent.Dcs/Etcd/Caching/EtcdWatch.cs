@@ -10,12 +10,11 @@ using HaAgent.Platform.Threading;
 namespace HaAgent.Dcs.Etcd.Caching;
 
 /// <summary>Keeps the <see cref="KeyCache"/> current with one <see cref="EtcdWatchSession"/> at a time.</summary>
-internal sealed class EtcdWatch(EtcdConnection connection, KeyCacheRefresher refresher)
+internal sealed class EtcdWatch(EtcdConnection connection, KeyCacheRefresher refresher, EtcdMemberRefresher members)
 {
     private static readonly TimeSpan StallCheckInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan CancellationTimeout = TimeSpan.FromSeconds(2);
 
-    private readonly EtcdMemberRefresher _members = new(connection);
     private volatile DcsFailure _lastFailure = DcsFailure.TimedOut;
 
     /// <summary>The reason why the last session ended.</summary>
@@ -66,7 +65,7 @@ internal sealed class EtcdWatch(EtcdConnection connection, KeyCacheRefresher ref
     )
     {
         var sessionCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, endpointSwitched);
-        var session = new EtcdWatchSession(connection, _members, refresher, endpoint);
+        var session = new EtcdWatchSession(connection, members, refresher, endpoint);
         var running = session.RunAsync(sessionCancellation);
         var startedAt = connection.Now;
         var isCanceled = false;

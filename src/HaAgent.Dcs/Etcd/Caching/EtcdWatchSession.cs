@@ -187,7 +187,11 @@ internal sealed class EtcdWatchSession(
 
             var deliveryDeadline = (undeliveredSince + connection.AttemptTimeout) ?? Instant.Never;
             var delay = Instant.Min(deliveryDeadline, NextReadAt).DelayFrom(connection.Now);
-            await refreshed.WaitAsync(delay, connection.Clock, cancellationToken).IgnoreErrors();
+            if (!members.IsRefreshRequested)
+            {
+                await refreshed.WaitAsync(delay, connection.Clock, cancellationToken).IgnoreErrors();
+            }
+
             cancellationToken.ThrowIfCancellationRequested();
             if (deliveryDeadline <= connection.Now && IsUndelivered(undeliveredSince))
             {

@@ -54,6 +54,13 @@ internal static partial class DcsLog
     public static partial void MembersDiscovered(ILogger log, string members);
 
     [LoggerMessage(
+        EventId = 3124,
+        Level = LogLevel.Warning,
+        Message = "The members of etcd cannot be saved in {Path}, so the next start uses outdated addresses: {Error}"
+    )]
+    public static partial void HostsFileNotWritten(ILogger log, string path, string? error);
+
+    [LoggerMessage(
         EventId = 3121,
         Level = LogLevel.Warning,
         Message = "The watch on {Prefix} at {Endpoint} is stale and did not stop when canceled (phase: {Phase}); starting a new watch"

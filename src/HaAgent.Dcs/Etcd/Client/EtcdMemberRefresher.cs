@@ -5,7 +5,7 @@ using HaAgent.Model.Values;
 namespace HaAgent.Dcs.Etcd.Client;
 
 /// <summary>Periodically updates the endpoints from etcd's member list, and checks the etcd version once.</summary>
-internal sealed class EtcdMemberRefresher(EtcdConnection connection)
+internal sealed class EtcdMemberRefresher(EtcdConnection connection, HostsFileUpdater hostsFile)
 {
     /// <summary>
     /// etcd does not announce a change of its members, and the agent must know a new one before the last known one is
@@ -16,6 +16,17 @@ internal sealed class EtcdMemberRefresher(EtcdConnection connection)
     private readonly RepeatFilter _memberLists = new();
     private Instant _nextRefreshAt = Instant.Zero;
     private bool _isVersionChecked;
+    private volatile bool _isRefreshRequested;
+
+    /// <summary>Whether <see cref="RequestRefresh"/> was called after the last refresh began.</summary>
+    public bool IsRefreshRequested => _isRefreshRequested;
+
+    /// <summary>Makes the watch refresh the member list at once. Any thread may call it.</summary>
+    public void RequestRefresh()
+    {
+        _isRefreshRequested = true;
+        connection.Freshness.Signal();
+    }
 
     /// <summary>
     /// Refreshes the member list if a refresh is due: at startup, after each <see cref="RefreshInterval"/>,
@@ -24,6 +35,12 @@ internal sealed class EtcdMemberRefresher(EtcdConnection connection)
     /// </summary>
     public async Task RefreshIfDueAsync(EtcdAttempt attempt)
     {
+        if (_isRefreshRequested)
+        {
+            _isRefreshRequested = false;
+            connection.MembersMayHaveChanged = true;
+        }
+
         if (connection.MembersMayHaveChanged || connection.Now >= _nextRefreshAt)
         {
             await RefreshAsync(attempt);
@@ -66,6 +83,7 @@ internal sealed class EtcdMemberRefresher(EtcdConnection connection)
         }
 
         connection.Endpoints.UpdateFromMemberList(attempt.Endpoint, otherMemberUrls, memberCount);
+        hostsFile.Store(list, attempt.Endpoint.Address);
         var addresses = otherMemberUrls.Append(attempt.Endpoint.Address).Select(url => url.Authority);
         var members = string.Join(", ", addresses.Order(StringComparer.Ordinal));
         if (_memberLists.IsNew(members))

@@ -39,6 +39,9 @@ internal sealed class ReplacementVerifier(EtcdConnection connection, ulong known
     /// <summary>Whether the etcd in use has turned out to be separate, and no other one has responded yet.</summary>
     public bool IsLeaving => _separateId != 0 && _separateId == connection.TermTracker.ClusterId;
 
+    /// <summary>Whether the etcd in use has replaced another one that no recovery has abandoned.</summary>
+    public bool MayReturnToReplacedEtcd => replacedId != 0;
+
     /// <summary>Records a linearizable read of all keys that the agent will use.</summary>
     public void RecordRead(RangeResponse read)
     {

@@ -34,6 +34,12 @@ public sealed record EtcdOptions
     /// <summary>Whether to use the client URLs in etcd's member list. False if etcd is behind a proxy.</summary>
     public bool DiscoverMembers { get; init; } = true;
 
+    /// <summary>The file from which <see cref="Endpoints"/> were read; null if there is none.</summary>
+    internal EtcdHostsFile? HostsFile { get; init; }
+
+    /// <summary>Whether this process is the agent, which alone writes <see cref="HostsFile"/>.</summary>
+    internal bool IsAgent { get; init; }
+
     /// <summary>The etcd that this node has used before the agent started; the default value if none.</summary>
     internal DcsMark RecordedMark { get; init; }
 
@@ -90,6 +96,7 @@ public sealed record EtcdOptions
         {
             Endpoints = [.. endpoints.Select(url => new UriBuilder(url.Scheme, url.Host, url.Port).Uri)],
             DiscoverMembers = !EtcdSchema.UseProxies.Read(values) && source != EtcdSchema.Proxy,
+            HostsFile = source == EtcdSchema.HostsFile ? FindHostsFile(values) : null,
             SrvSuffix = EtcdSchema.SrvSuffix.Read(values),
             SectionName = sectionName,
             RequiresTls =
@@ -114,6 +121,11 @@ public sealed record EtcdOptions
             }
         }
 
+        if (FindHostsFile(section) is { } file)
+        {
+            return (EtcdSchema.HostsFile, file.ReadEndpoints());
+        }
+
         if (EtcdSchema.Hosts.Read(section) is { } hosts)
         {
             return hosts.Length > 0
@@ -136,6 +148,19 @@ public sealed record EtcdOptions
 
         Uri ToUrl(string address) =>
             DcsSchema.ToUrl(EtcdSchema.Protocol.Read(section), address, EtcdSchema.Port.Read(section)!.Value).Uri;
+    }
+
+    private static EtcdHostsFile? FindHostsFile(SettingValues section)
+    {
+        if (DcsSchema.ReadFile(EtcdSchema.HostsFile, section) is not { } file)
+        {
+            return null;
+        }
+
+        var scheme = EtcdSchema.Protocol.Read(section);
+        var port = EtcdSchema.Port.Read(section)!.Value;
+        var hosts = EtcdSchema.Hosts.Read(section) ?? [];
+        return new(file, scheme, port, [.. hosts.Select(host => DcsSchema.ToUrl(scheme, host, port).Uri)]);
     }
 
     private static EtcdUser? ReadUser(SettingValues section, Uri url)

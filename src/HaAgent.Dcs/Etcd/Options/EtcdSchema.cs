@@ -16,8 +16,8 @@ internal static class EtcdSchema
     };
 
     /// <summary>
-    /// The section must have an address. If it has several, the first of <c>proxy</c>, <c>url</c>, <c>hosts</c>,
-    /// <c>host</c> and <c>srv</c> applies. A section named
+    /// The section must have an address. If it has several, the first of <c>proxy</c>, <c>url</c>, <c>hosts</c> with
+    /// <c>hosts_file</c>, <c>host</c> and <c>srv</c> applies. A section named
     /// <see href="docs/configure/etcd.md#the-etcd-section-and-the-v2-api"><c>etcd</c></see> has the same keys, and its
     /// variables begin with <c>PATRONI_ETCD_</c>.
     /// </summary>
@@ -27,11 +27,18 @@ internal static class EtcdSchema
     /// <value>one address is required</value>
     public static readonly Setting<string[]?> Hosts = Section.Optional("hosts", HostList);
 
+    /// <summary>
+    /// A file with one <c>host:port</c> on each line, which the agent
+    /// <see href="docs/configure/etcd.md#connect-to-etcd">keeps current</see>. It adds to <c>hosts</c>.
+    /// </summary>
+    /// <value>one address is required</value>
+    public static readonly Setting<string?> HostsFile = Section.Optional("hosts_file", FilePath);
+
     /// <summary>One etcd member.</summary>
     /// <value>one address is required</value>
     public static readonly Setting<string?> Host = Section.Optional("host", DcsSchema.Address);
 
-    /// <summary>The default port for <c>hosts</c> and <c>host</c>.</summary>
+    /// <summary>The default port for <c>hosts</c>, <c>hosts_file</c> and <c>host</c>.</summary>
     public static readonly Setting<int?> Port = Section.Add("port", PortNumber, DefaultPort);
 
     /// <summary>One etcd member.</summary>
@@ -61,7 +68,7 @@ internal static class EtcdSchema
     /// <summary>A suffix for the service names in the SRV lookup.</summary>
     public static readonly Setting<string?> SrvSuffix = Section.Optional("srv_suffix", Text, AtStartup);
 
-    /// <summary>Whether connections to <c>hosts</c> and <c>host</c> use TLS.</summary>
+    /// <summary>Whether connections to <c>hosts</c>, <c>hosts_file</c> and <c>host</c> use TLS.</summary>
     /// <value><c>http</c></value>
     public static readonly Setting<string?> Protocol = Section
         .Optional("protocol", DcsSchema.Scheme, AtStartup)

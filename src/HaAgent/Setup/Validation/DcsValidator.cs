@@ -67,7 +67,7 @@ internal static class DcsValidator
 
     private static async Task CheckEtcdAsync(ValidationContext validation, SettingValues section)
     {
-        if (!section.Keys.Intersect([.. EtcdAddressKeys, "discovery_srv", "srv_domain"]).Any())
+        if (!section.Keys.Intersect([.. EtcdAddressKeys, "hosts_file", "discovery_srv", "srv_domain"]).Any())
         {
             ReportMissing(validation, section, EtcdAddressKeys);
         }
