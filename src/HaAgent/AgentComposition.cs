@@ -7,6 +7,7 @@ using HaAgent.Hosting.Events;
 using HaAgent.Hosting.Extensibility;
 using HaAgent.Hosting.Guarding;
 using HaAgent.Hosting.Logging;
+using HaAgent.Hosting.LostQuorum;
 using HaAgent.Hosting.Options;
 using HaAgent.Hosting.Rest;
 using HaAgent.Hosting.Rest.Endpoints;
@@ -470,6 +471,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             PromiseFile = Promise,
             NodeRecordFile = _nodeRecord,
             NewerFiles = FilesOfLaterVersion,
+            WaitsForPeerAfterBoot = BootWaitMarker.BeginWait(_options, _publishedStatus, _logger),
             Scripts = _scripts,
             Poolers = services.GetService<IConnectionPoolers>(),
             Settings = _settings,

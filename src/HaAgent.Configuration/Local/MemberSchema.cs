@@ -67,4 +67,16 @@ public static class MemberSchema
         FilePath,
         AtStartup | CreatedDirectory
     );
+
+    /// <summary>
+    /// If etcd has only one voter, this member
+    /// <see href="docs/failures/lost-quorum.md#if-the-lost-hosts-return">does not become primary after a boot</see>
+    /// until another member's agent has responded, or an operator has run <c>haagentctl failover</c>.
+    /// </summary>
+    public static readonly Setting<bool> WaitForPeerAfterBoot = Extension.Add(
+        "wait_for_peer_after_boot",
+        Flag,
+        false,
+        AtStartup
+    );
 }

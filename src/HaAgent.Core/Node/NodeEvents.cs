@@ -18,6 +18,9 @@ public sealed record ServerAdopted(NodeView View, Instant? Deadline) : NodeEvent
 /// </summary>
 public sealed record RecordLoaded(NodeRecord Record) : NodeEvent;
 
+/// <summary>The agent has started, and must still hear from another member since the host's boot.</summary>
+public sealed record BootWaitStarted : NodeEvent;
+
 /// <summary>The agent has found files of a later version at its start.</summary>
 public sealed record NewerFilesFound(ImmutableArray<NewerRecord> Files) : NodeEvent;
 

@@ -50,6 +50,7 @@ public sealed partial record NodeState
                 IsNameTaken = woken.IsNameTaken,
             },
             RecordLoaded loaded => this with { Data = DataEvidence.From(loaded.Record), HadNodeRecord = true },
+            BootWaitStarted => this with { BootWait = new(RequestAtStart: null) },
             SlotsDropped dropped => this with { Data = Data.WithoutSlots(dropped.Names) },
             NewerFilesFound found => this with { NewerFiles = found.Files },
             ShutdownStarted => this with { IsShutdownRequested = true },

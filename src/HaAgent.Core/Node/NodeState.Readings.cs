@@ -131,6 +131,11 @@ public sealed partial record NodeState
             (state, view) => state.RecordFirstInitializeVersion(view)
         ),
         new(
+            nameof(TrackBootWait),
+            "End the wait after a boot if another member uses this etcd, etcd has several voters, or this is a primary.",
+            (state, view) => state.TrackBootWait(view)
+        ),
+        new(
             nameof(TrackMembership),
             "Record since when this node has been registered, and whether all members support short timing.",
             (state, view) => state.TrackMembership(view)

@@ -197,6 +197,8 @@ public enum ReasonId
     StillReceivingWal,
     PrimaryMayBeRunning,
     PrimaryMissedResume,
+    PollingPeersAfterBoot,
+    WaitingForPeerAfterBoot,
     NewerHistoryKept,
     ReplayingBeforePromotion,
     ReplayCanceled,

@@ -358,6 +358,9 @@ public static class ReasonText
             StillReceivingWal => $"refusing to become primary: {facts.Text} still accepts writes or sends WAL",
             PrimaryMayBeRunning =>
                 $"refusing to become primary: {facts.Text} does not report its role, and may not have been fenced",
+            PollingPeersAfterBoot => "checking after a boot that another member uses this etcd",
+            WaitingForPeerAfterBoot =>
+                $"not becoming primary after a boot until the agent of {facts.Text} responds and uses this etcd, which has only one voter. Only if that host is switched off and has not been recovered, run \"haagentctl failover --candidate {self} --force\"",
             PrimaryMissedResume =>
                 $"refusing to become primary: {facts.Text} may not know that the pause has ended, so its PostgreSQL may still accept writes",
             NewerHistoryKept =>

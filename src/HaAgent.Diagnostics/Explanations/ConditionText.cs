@@ -118,6 +118,7 @@ internal static class ConditionText
             || reason.Id
                 is ReasonId.PrimaryMayBeRunning
                     or ReasonId.PrimaryMissedResume
+                    or ReasonId.WaitingForPeerAfterBoot
                     or ReasonId.QuorumNotReached
                     or ReasonId.RecordTooNew
         )
@@ -177,6 +178,11 @@ internal static class ConditionText
                 "previous primary",
                 $"{facts.Node} has not responded since the pause ended, and is not fenced in a pause",
                 "stopped or in recovery, or a manual failover"
+            ),
+            ReasonId.WaitingForPeerAfterBoot => (
+                "wait after a boot",
+                $"the agent of {facts.Text} has not confirmed that it uses this etcd",
+                $"its response. Only if that host is switched off and has not been recovered, run \"haagentctl failover --candidate {view.Self} --force\""
             ),
             ReasonId.LeaseExpiredEarly => (
                 "revoked lease",

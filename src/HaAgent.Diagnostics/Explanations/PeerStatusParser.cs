@@ -1,5 +1,6 @@
 using System.Text.Json;
 using HaAgent.Core.State.Election;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
@@ -36,6 +37,9 @@ public static class PeerStatusParser
     /// <summary>The JSON key for <see cref="PeerResponse.Answered.ReplayBlocker"/>.</summary>
     public const string ReplayBlockerKey = "replay_blocked_by";
 
+    /// <summary>The JSON key for <see cref="PeerResponse.DcsId"/>, in hexadecimal.</summary>
+    public const string DcsIdKey = "dcs_id";
+
     private const int MaxTextLength = 200;
 
     /// <summary>Parses the response body.</summary>
@@ -52,9 +56,10 @@ public static class PeerStatusParser
         }
 
         var walSection = root.GetField(root.IsObject("xlog") ? "xlog" : "wal");
-        return walSection.IsObject()
+        PeerResponse response = walSection.IsObject()
             ? ParseStatus(root, walSection)
             : new PeerResponse.Unreachable(PeerFailure.NoPosition);
+        return response with { DcsId = QuorumRecovery.ParseId(root.GetField("haagent").GetText(DcsIdKey)) };
     }
 
     private static PeerResponse.Answered ParseStatus(JsonElement root, JsonElement walSection)

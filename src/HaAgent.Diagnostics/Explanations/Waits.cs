@@ -47,6 +47,13 @@ internal static class Waits
         commands => commands.Failover()
     );
 
+    public static readonly WaitEnd.Operator PeerAfterBoot = new(
+        "The other of two hosts has not responded since this host's boot",
+        "The only voter of etcd has a quorum by itself, so it cannot tell whether the other host was recovered with a new etcd and accepts writes",
+        "Start or reconnect the other host. Fail over only if that host is switched off and has not been recovered.",
+        commands => commands.Failover()
+    );
+
     public static readonly WaitEnd.Operator UnlistedInFailsafe = new(
         "The remaining members are not listed in /failsafe",
         "The previous leader may still accept writes in failsafe mode, which depends only on the listed members",
@@ -111,6 +118,7 @@ internal static class Waits
         FaultyPrimary,
         UnfencedPrimary,
         MissedResume,
+        PeerAfterBoot,
         UnlistedInFailsafe,
         FormerStandbyCluster,
         NewerFormat,
@@ -223,6 +231,7 @@ internal static class Waits
             WriteFaultWithoutCandidate or WriteFaultFailoverDisabled => FaultyPrimary,
             StillReceivingWal or PrimaryMayBeRunning => UnfencedPrimary,
             PrimaryMissedResume => MissedResume,
+            WaitingForPeerAfterBoot => PeerAfterBoot,
             StandbyConfigLost => FormerStandbyCluster,
             RecordTooNew => NewerFormat,
             DcsAbandoned => ReplacedDcs,

@@ -94,7 +94,11 @@ internal static class ElectionProblems
             return lasting;
         }
 
-        return immediate ?? Eligibility.CheckAutomaticFailover(view) ?? Eligibility.CheckQuorum(view);
+        // The advice for the other obstacles is a failover, without the warning that this wait needs.
+        return BootWait.Check(view)
+            ?? immediate
+            ?? Eligibility.CheckAutomaticFailover(view)
+            ?? Eligibility.CheckQuorum(view);
     }
 
     /// <summary>

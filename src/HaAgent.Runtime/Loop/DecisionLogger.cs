@@ -141,6 +141,7 @@ internal sealed class DecisionLogger(ILogger heartbeatLogger, LoopServices loop)
                 or ReasonId.WriteFaultPollingCandidates
                 or ReasonId.SteppingDown
                 or ReasonId.WaitingForPeers
+                or ReasonId.PollingPeersAfterBoot
                 or ReasonId.RequestingFailsafe
                 or ReasonId.FailsafeAcknowledged;
 }

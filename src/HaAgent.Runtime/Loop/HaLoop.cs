@@ -116,6 +116,11 @@ public sealed class HaLoop : IDisposable
         _components.Handlers.Failsafe.LoadPromise();
         _components.Housekeepers.NodeRecord.Load();
         _node.Apply(new NewerFilesFound(_dependencies.NewerFiles));
+        if (_dependencies.WaitsForPeerAfterBoot)
+        {
+            _node.Apply(new BootWaitStarted());
+        }
+
         var view = _cycle.BuildView();
         _node.Apply(new ServerAdopted(view, inheritedDeadline));
         if (_node.State.Leadership.Authority is WriteAuthority.Provisional provisional)

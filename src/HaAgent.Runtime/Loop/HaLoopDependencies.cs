@@ -27,6 +27,9 @@ public sealed record HaLoopDependencies
     /// <summary>The files next to the data directory that a later version has written.</summary>
     public ImmutableArray<NewerRecord> NewerFiles { get; init; } = [];
 
+    /// <summary>Whether <c>haagent.wait_for_peer_after_boot</c> is on, and no agent has ended that wait yet.</summary>
+    public bool WaitsForPeerAfterBoot { get; init; }
+
     /// <summary>Null if the host process does not support connection poolers.</summary>
     public IConnectionPoolers? Poolers { get; init; }
 

@@ -272,6 +272,10 @@ internal static class DecisionCatalog
         .. Kinds<JobSpec.Stop>(DcsAbandoned),
         .. Kinds<Decision.ReleaseLock>(DcsAbandoned),
         .. Kinds<Decision.Wait>(DcsAbandoned),
+        // No simulated member has wait_for_peer_after_boot. BootWaitTests reaches these decisions.
+        .. Kinds<Decision.PollPeers>(PollingPeersAfterBoot),
+        .. Kinds<Decision.Wait>(WaitingForPeerAfterBoot),
+        .. Kinds<Decision.ReleaseLock>(WaitingForPeerAfterBoot),
         // More decisions of the write gate. Histories may reach them, but are not required to.
         .. Kinds<Decision.Fence>(DataBehind),
         .. Kinds<Decision.ReleaseLock>(

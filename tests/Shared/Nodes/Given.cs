@@ -318,6 +318,11 @@ internal sealed class Given
     public Given WithFailoverRequest(string leader, string candidate) =>
         WithCluster(c => c with { Failover = new(new(leader), new(candidate), null, new(99)) });
 
+    /// <summary>Starts the wait after a boot, under an etcd with this cluster ID and one voter.</summary>
+    public Given AfterBoot(ulong dcsId = 7) =>
+        WithCluster(c => c with { Mark = new(dcsId, c.Mark.Version, DcsVoters.From([1], term: 2)) })
+            .WithState(s => s.Apply(new BootWaitStarted()));
+
     /// <summary>Adds the response of a peer that has just been polled.</summary>
     public Given WithPeer(
         string peer,

@@ -50,6 +50,11 @@ internal static class Eligibility
             yield return reason;
         }
 
+        if (BootWait.Check(view) is { } bootWait)
+        {
+            yield return bootWait;
+        }
+
         if (FailsafePolicy.CheckRestrictions(view) is { } restriction)
         {
             yield return restriction;

@@ -38,7 +38,8 @@ internal static class WriteGate
         }
 
         var stoppedAt = (view.Postgres.Process as ServerProcess.None)?.Since ?? default;
-        var precedingStep = ReleaseLockIfIneligible(view, Eligibility.CheckData(view) ?? CheckDcsRollback(view))
+        var precedingStep = BootWait.CheckLockHolder(view)
+            ?? ReleaseLockIfIneligible(view, Eligibility.CheckData(view) ?? CheckDcsRollback(view))
             ?? (IsPlannedRestart(view, stoppedAt) ? null : PollMembers(view, since: stoppedAt))
             ?? CheckOtherWriters(view)
             ?? ReleaseLockIfIneligible(view, CheckTimeline(view) ?? CheckMemberPositions(view, end));
@@ -66,6 +67,11 @@ internal static class WriteGate
     /// <returns>Null if the server may be promoted; otherwise what to do instead.</returns>
     public static Decision? CheckBeforePromotion(NodeView view)
     {
+        if (BootWait.CheckLockHolder(view) is { } bootWait)
+        {
+            return bootWait;
+        }
+
         if (IsManualFailover(view))
         {
             return PollMembers(view, since: default) ?? CheckOtherWriters(view);

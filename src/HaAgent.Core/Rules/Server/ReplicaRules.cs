@@ -23,6 +23,7 @@ internal static class ReplicaRules
     [
         .. PromotionRules.All,
         new("R25", "Wait while the DCS is unavailable.", WaitForDcs),
+        new("R27", "After a boot, poll the other members until one confirms etcd's only voter.", BootWait.PollIfDue),
         Rule.Automatic(
             "R30",
             "Stay ready to take over while a switchover or failover request names this node.",

@@ -6,6 +6,11 @@ namespace HaAgent.Core.State.Election;
 /// <summary>A member's status, or the reason why the status is unavailable.</summary>
 public closed record PeerResponse
 {
+    /// <summary>
+    /// The cluster ID of the etcd that the member's agent reads, even if its server is stopped; 0 if it reports none.
+    /// </summary>
+    public ulong DcsId { get; init; }
+
     /// <summary>The member reported its status.</summary>
     /// <param name="Position">
     /// The flush LSN of a primary, or the greater of a standby's receive LSN and replay LSN.

@@ -82,6 +82,7 @@ internal static class StatusDocument
             ["reason"] = CredentialMask.MaskCredentials(status.ReasonText),
             ["process"] = ProcessToken,
             [PeerStatusParser.ClusterTimelineKey] = status.RememberedTimeline.Value,
+            [PeerStatusParser.DcsIdKey] = status.Cluster?.Mark.ClusterId is > 0 and var id ? $"{id:x}" : null,
             ["timing"] = BuildTiming(status),
             ["may_not_lead"] = status.IneligibilityReason,
             ["problem"] = status.Problem is { } problem ? CredentialMask.MaskCredentials(problem) : null,

@@ -278,6 +278,16 @@ internal static class ReplicaExamples
             "There is no leader, and this replica has made a failsafe promise",
             Given.Replica().WithLeaderLost().WithFailsafePromise(TimeSpan.FromSeconds(5))
         ),
+        Expect<Decision.PollPeers>(
+            ReasonId.PollingPeersAfterBoot,
+            "The host has booted, etcd has one voter, and no member has been polled",
+            Given.Replica().AfterBoot()
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.WaitingForPeerAfterBoot,
+            "The host has booted, etcd has one voter, and no member responds",
+            Given.Replica().AfterBoot().WithLeaderLost().WithUnreachablePeer("a").WithUnreachablePeer("c")
+        ),
         Expect<Decision.Wait>(
             ReasonId.NotListedInFailsafe,
             "There is no leader, and this replica is not listed in /failsafe",
