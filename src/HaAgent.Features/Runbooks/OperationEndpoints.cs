@@ -51,7 +51,9 @@ internal sealed class OperationEndpoints(
     {
         var cluster = await AuthorizeAndReadAsync(request);
         var operation = Parse(request, cluster);
-        return OperationPlan.For(cluster, operation).FindRefusal(settings.Current) is { } refusal
+        var plan = OperationPlan.For(cluster, operation);
+        var remembered = statuses.Latest?.KnownMembers ?? [];
+        return (plan.FindRefusal(settings.Current) ?? plan.FindUnknownMember(remembered)) is { } refusal
             ? HttpReply.Text(412, PrintableText.Escape(refusal))
             : await WriteAsync(request, cluster, operation);
     }

@@ -1,5 +1,6 @@
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
+using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 
@@ -13,6 +14,11 @@ internal sealed class ForgetPlan(ClusterState cluster, ClusterOperation operatio
     private NodeName Name => new(Operation.Request.Member ?? "");
 
     private bool IsRetained => Cluster.Status.RetainSlots.Contains(Name.ToSlotName());
+
+    private bool IsRecorded =>
+        IsRetained
+        || Cluster.Operations.State.IsDrained(Name)
+        || Cluster.Operations.State.OldDataOn.Contains(Name.Value);
 
     public override IEnumerable<OperationStep> GetSteps() => IsRetained ? [new(StepAction.ReleaseSlot, Leader)] : [];
 
@@ -31,10 +37,11 @@ internal sealed class ForgetPlan(ClusterState cluster, ClusterOperation operatio
             ? $"{listed.Name} is still listed; stop its agent, and wait until haagentctl list omits it"
             : FindAbsentLeader() ?? FindPause();
 
-    protected override string? FindOwnRefusal(HaSettings settings) =>
-        IsRetained
-        || Cluster.Operations.State.IsDrained(Name)
-        || Cluster.Operations.State.OldDataOn.Contains(Name.Value)
+    public override IEnumerable<string> FindWarnings(HaSettings settings) =>
+        IsRecorded ? [] : [$"no WAL is retained for \"{Name}\", so only its address can be forgotten"];
+
+    public override string? FindUnknownMember(IEnumerable<KnownMember> remembered) =>
+        IsRecorded || remembered.Any(member => member.Name == Name)
             ? null
             : $"the cluster has no member \"{Name}\", or has already forgotten it";
 }

@@ -3,6 +3,7 @@ using HaAgent.Core.Rules.Slots;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Operations;
+using HaAgent.Model.Server;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 using HaAgent.Operations.Steps;
@@ -96,6 +97,10 @@ public abstract class OperationPlan(ClusterState cluster, ClusterOperation opera
             _ => FindOtherOperation() ?? FindObstacle() ?? FindPatroni() ?? FindOwnRefusal(settings),
         };
     }
+
+    /// <summary>Returns a refusal if the request names a member of which nothing is known; otherwise null.</summary>
+    /// <param name="remembered">The members in the agent's node record, which outlasts <c>member_slots_ttl</c>.</param>
+    public virtual string? FindUnknownMember(IEnumerable<KnownMember> remembered) => null;
 
     /// <summary>Returns clauses on the risks that the operator accepts with the start.</summary>
     public virtual IEnumerable<string> FindWarnings(HaSettings settings) => [];
