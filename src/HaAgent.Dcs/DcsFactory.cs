@@ -4,11 +4,14 @@ using HaAgent.Dcs.Consul.Options;
 using HaAgent.Dcs.Contracts;
 using HaAgent.Dcs.Etcd;
 using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Kubernetes;
 using HaAgent.Dcs.Kubernetes.Options;
+using HaAgent.Dcs.Records;
 using HaAgent.Dcs.Settings;
 using HaAgent.Dcs.ZooKeeper;
 using HaAgent.Dcs.ZooKeeper.Options;
+using HaAgent.Model.Cluster;
 using HaAgent.Model.Settings;
 
 namespace HaAgent.Dcs;
@@ -42,6 +45,10 @@ public static class DcsFactory
         };
         return (source, source == EtcdSchema.Srv ? [] : urls);
     }
+
+    /// <summary>Parses the keys of a cluster, which another client has read from etcd.</summary>
+    public static ClusterState ParseEtcdKeys(Etcdserverpb.RangeResponse range, string prefix) =>
+        ClusterStateParser.Parse(range.Kvs.Select(key => EtcdRequests.ToStoredKey(key, prefix)), clusterId: range.Header.ClusterId);
 
     /// <summary>Validates a DCS section of the configuration and returns its backend. Opens no connection.</summary>
     /// <param name="sectionName">The name of the section, which selects the backend, such as <c>etcd3</c>.</param>

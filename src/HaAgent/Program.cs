@@ -9,6 +9,7 @@ using HaAgent.Hosting.Options;
 using HaAgent.Hosting.SelfRestart;
 using HaAgent.Hosting.Settings;
 using HaAgent.Hosting.Systemd;
+using HaAgent.HostSetup;
 using HaAgent.Model.Settings;
 using HaAgent.Platform.Network;
 using HaAgent.Postgres.Configuration.Preflight;
@@ -41,6 +42,11 @@ internal static class Program
         }
 
         InheritedSignals.SurviveFailedWrites();
+        if (args is [var command, ..] && SetupCommandLine.IsCommand(command))
+        {
+            return await SetupCommandLine.RunAsync(args);
+        }
+
         if (AgentArguments.Parse(args, out var error) is not { } arguments)
         {
             await Console.Error.WriteLineAsync(AgentArguments.Usage + "\nhaagent: error: " + error);

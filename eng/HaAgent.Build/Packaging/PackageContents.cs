@@ -48,6 +48,12 @@ internal sealed class PackageContents(Release release, PackageFormat format, Pac
         if (format == PackageFormat.Deb)
         {
             AddDebianFiles(MainPackage, service: "haagent");
+
+            // Only "haagent init" and "haagent join" enable these units, and they need Debian's layout.
+            foreach (var unit in (string[])["haagent-renew.service", "haagent-renew.timer"])
+            {
+                tree.AddFile($"usr/lib/systemd/system/{unit}", Path.Join(Paths.Root, "systemd", unit));
+            }
         }
     }
 

@@ -22,6 +22,7 @@ internal sealed record AgentArguments(
                haagent --generate-config [--dsn DSN] [FILE]
                haagent --show-tuning [CONFIG]
                haagent --follow-leader [--validate-config] [CONFIG]
+               haagent init|join|token|remove-host|leave|renew|rekey [--help] ...
         """;
 
     /// <summary>Whether to run or validate a follower for PgBouncer instead of an agent.</summary>

@@ -58,6 +58,14 @@ public static unsafe partial class Libc
     [LibraryImport(LibraryName, SetLastError = true)]
     public static partial int setresgid(uint real, uint effective, uint saved);
 
+    /// <summary>Sets the user as which the calling thread accesses files. See setfsuid(2).</summary>
+    [LibraryImport(LibraryName)]
+    public static partial int setfsuid(uint user);
+
+    /// <summary>Sets the group as which the calling thread accesses files. See setfsgid(2).</summary>
+    [LibraryImport(LibraryName)]
+    public static partial int setfsgid(uint group);
+
     /// <summary>Sets the supplementary groups of this process to those of a user. See initgroups(3).</summary>
     [LibraryImport(LibraryName, SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int initgroups(string user, uint group);

@@ -16,6 +16,7 @@ internal static class AgentFeatures
         new Features.Health.DoctorFeature(),
         new Features.Runbooks.OperationFeature(),
         new Hosting.LostQuorum.RecoveryFeature(),
+        new HostSetup.Invitations.InvitationFeature(),
         new Features.Web.WebFeature(),
         new Features.Routing.Kubernetes.KubernetesServiceFeature(),
         new Features.Routing.HaProxy.HaProxyFeature(),

@@ -33,7 +33,8 @@ public class DependencyTests
             "HaAgent.Operations",
             "HaAgent.Platform",
         ],
-        ["HaAgent"] = ["HaAgent.Features"],
+        ["HaAgent.HostSetup"] = ["HaAgent.Hosting"],
+        ["HaAgent"] = ["HaAgent.Features", "HaAgent.HostSetup"],
     };
 
     [Fact]

@@ -20,6 +20,9 @@ internal enum AccessLevel
     /// <summary>Like <see cref="AnyHost"/>, with the exceptions that keep a leader from being locked out.</summary>
     Failsafe,
 
-    /// <summary>Any client may call the endpoint. It must not change anything, and must not read a body.</summary>
+    /// <summary>
+    /// Any client may call the endpoint. It must not read a body, and must not change anything unless the request has a
+    /// secret that the endpoint checks.
+    /// </summary>
     Public,
 }

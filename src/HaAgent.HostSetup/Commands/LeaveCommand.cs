@@ -1,0 +1,131 @@
+using HaAgent.HostSetup.Certificates;
+using HaAgent.HostSetup.Clusters;
+using HaAgent.HostSetup.Local;
+using HaAgent.HostSetup.Servers;
+using HaAgent.Platform.Text;
+using HaAgent.Postgres.Connections.Sql;
+
+namespace HaAgent.HostSetup.Commands;
+
+/// <summary><c>haagent leave</c>: hands the server of the last host to the distribution's service.</summary>
+internal sealed class LeaveCommand(SetupPlan plan)
+{
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(2);
+
+    public async Task RunAsync()
+    {
+        await HostShell.WaitForHandoverAsync();
+        var host = HostState.Require(HostStage.Leaving, HostStage.Left);
+        var server = host.Successor ?? await ChooseAsync(host);
+        var leaving = host with { Successor = server, Stage = HostStage.Leaving };
+        if (host.Stage != HostStage.Left)
+        {
+            plan.Warn($"The server restarts once, without HaAgent. {server.Unit} will run it, with its files in {server.ConfigDirectory}.");
+            plan.Add($"Hand the server to {server.Unit}.", () => HandOverAsync(leaving, server));
+            plan.Add("Test a commit, and drop the cluster's roles.", () => VerifyAsync(leaving, server));
+        }
+
+        string[] kept = [HostFiles.CaCertificate, HostFiles.MemberCertificate, ClusterPasswords.GetPath(host.Cluster.Database ?? "")];
+        plan.Add("Stop etcd, and erase the cluster's secrets.", () => HostEraser.EraseAsync(host, kept));
+        if (await plan.RunAsync())
+        {
+            using var certificate = System.Security.Cryptography.X509Certificates.X509Certificate2.CreateFromPemFile(HostFiles.MemberCertificate);
+            Console.WriteLine(
+                $"""
+
+                {server.Unit} now runs the server at {HostNetwork.Join(host.Address, host.Cluster.Port)}. Commits exist on this host only.
+                Its certificate in {HostFiles.Tls} is valid until {certificate.NotAfter:yyyy-MM-dd}. Move it before you purge that directory.
+                """
+            );
+        }
+    }
+
+    /// <exception cref="SetupException">Other hosts remain, or this one is not the primary.</exception>
+    private async Task<DistributionServer> ChooseAsync(HostState host)
+    {
+        await using var access = ClusterAccess.Open(host);
+        var reading = await access.BeginChangeAsync(plan);
+        reading.RequireIncluded(host);
+        var others = reading.Hosts.Select(record => record.Name).Union(reading.State.Members.Select(member => member.Name.Value));
+        if (string.Join(" and ", others.Where(name => name != host.Name)) is { Length: > 0 } names)
+        {
+            throw new SetupException($"The cluster also has {names}. Remove each other host with 'haagent remove-host' first.");
+        }
+
+        if (reading.Primary.Value != host.Name)
+        {
+            throw new SetupException($"{host.Name} is not running as the primary. Run 'haagentctl why'.");
+        }
+
+        var version = MemberData.ReadVersion(host.DataDirectory);
+        if (host.Server?.Version == version)
+        {
+            return host.Server;
+        }
+
+        // Debian's unit takes a dash for a slash.
+        var server = new DistributionServer(version, host.Cluster.Name.Replace('-', '_'), host.DataDirectory);
+        return HostFiles.HasEntries(server.ConfigDirectory)
+            ? throw new SetupException($"{server.ConfigDirectory} belongs to another server. Rename it with 'pg_renamecluster'.")
+            : server;
+    }
+
+    private static async Task HandOverAsync(HostState host, DistributionServer server)
+    {
+        host.Save();
+        var authority = ClusterAuthority.Load();
+        await HostCertificates.GetMemberFile(host).IssueAsync(authority, authority.ExpiresAt);
+
+        var source = host.Server?.ConfigDirectory ?? host.DataDirectory;
+        var target = server.ConfigDirectory;
+        var files = new Dictionary<string, string>();
+        await SystemUser.AsPostgresAsync(() =>
+        {
+            HostFiles.CreateDirectory($"{target}/conf.d");
+            files["pg_ident.conf"] = LosslessText.ReadFile($"{source}/pg_ident.conf");
+            var rules = files["pg_hba.conf"] = ClusterLogins.RemoveRules(host.Cluster, LosslessText.ReadFile($"{source}/pg_hba.conf"));
+            if (source != target || PlainSettings.IsManaged(source))
+            {
+                files["postgresql.conf"] = PlainSettings.Compose(source, target, server, PlainSettings.NeedsCa(rules));
+            }
+        });
+
+        var installs = new List<string[]>();
+        foreach (var (name, content) in files.Append(new("start.conf", "auto\n")))
+        {
+            var mode = name.StartsWith("pg_", StringComparison.Ordinal) ? HostFiles.GroupReadable : HostFiles.Public;
+            installs.Add(await DistributionServers.StageAsync($"{target}/{name}", content, mode));
+        }
+
+        await SqlShell.Local(host.Cluster.Port).TryAsync("CHECKPOINT", TimeSpan.FromHours(1));
+        await HostShell.RunToCompletionAsync([
+            ["systemctl", "disable", "--now", AgentService.Unit],
+            .. installs,
+
+            // The agent fences a server by making it a standby. No other primary exists.
+            ["rm", "-f", $"{target}/postgresql.base.conf", $"{host.DataDirectory}/standby.signal"],
+            ["systemctl", "daemon-reload"],
+            ["systemctl", "start", server.Unit],
+        ]);
+    }
+
+    private static async Task VerifyAsync(HostState host, DistributionServer server)
+    {
+        var shell = SqlShell.Local(host.Cluster.Port);
+        await Waiting.UntilAsync(shell.FindCommitProblemAsync, StartTimeout, server.Unit);
+
+        // The commit above waits for no standby, but those of the applications would.
+        if (await shell.QueryAsync("SHOW synchronous_standby_names") is { Length: > 0 } names)
+        {
+            throw new SetupException($"Commits wait for {names}. Run ALTER SYSTEM RESET synchronous_standby_names, and reload the server.");
+        }
+
+        var ownSlot = PostgresQueries.QuoteLiteral(new Model.Values.NodeName(host.Name).ToSlotName());
+        await shell.QueryAsync(
+            $"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = {ownSlot} AND slot_type = 'physical' AND NOT active"
+        );
+        await ClusterLogins.DropAsync(host.Cluster);
+        await MemberData.DeleteAgentFilesAsync(host.DataDirectory);
+        host.Save(HostStage.Left);
+    }
+}
