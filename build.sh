@@ -210,7 +210,7 @@ find_missing_packages() {
     'release '*) need_release_tools ;;
     'test-packages '*) need_cluster && need_package_test_tools ;;
     'test-deployments '*) need_linker && need_cluster && need_test_tools && need_deployment_tools ;;
-    'test-ansible '*) need_linker && need_cluster && need_ansible_tools ;;
+    'test-ansible '* | 'test-setup '*) need_linker && need_cluster && need_ansible_tools ;;
     'test-kubernetes '*) need_linker && need_cluster && need_kubernetes_tools ;;
     'demo '*) need_demo "$@" ;;
     'screenshot '*) need_linker && need_cluster && need_browser && need pgbackrest pgbackrest ;;

@@ -48,9 +48,10 @@ nav:
   - Start:
       - Overview and demo: start/overview.md
       - Installation: start/installation.md
-      - Tutorial: start/tutorial.md
+      - Create a cluster: start/new-cluster.md
+      - Adopt one server: start/one-server.md
+      - Ansible tutorial: start/tutorial.md
       - Build a cluster by hand: start/manual-setup.md
-      - Adopt a Debian server: start/debian.md
       - Containers: start/containers.md
   - From Patroni:
       - Migrate from Patroni: from-patroni/migration.md
@@ -94,6 +95,7 @@ nav:
       - Lost quorum: failures/lost-quorum.md
   - Maintain:
       - Routine operations: maintain/operations.md
+      - Change the hosts: maintain/hosts.md
       - Rollouts and host maintenance: maintain/rollouts.md
       - Backups: maintain/backup.md
       - Restore a table or the cluster: maintain/point-in-time-restore.md

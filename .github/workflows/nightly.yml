@@ -34,6 +34,7 @@ jobs:
           - test --all --part simulation
           - test-deployments
           - test-ansible
+          - test-setup
           - test-kubernetes --only ApiServer # The other tests need cgroup v1, which these runners lack.
           - e2e --dcs consul
           - e2e --dcs zookeeper

@@ -68,6 +68,11 @@ internal static class BuildCommandLine
                 suites.AnsibleAsync
             ),
             CreateFilteredVerb(
+                "test-setup",
+                "Run haagent init, join and the other commands for hosts on new Debian hosts. Needs root.",
+                suites.SetupAsync
+            ),
+            CreateFilteredVerb(
                 "test-kubernetes",
                 "Test the Kubernetes backend and the Helm chart. Needs root and micromamba.",
                 suites.KubernetesAsync

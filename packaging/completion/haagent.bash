@@ -5,6 +5,8 @@ _haagent() {
   COMPREPLY=()
   if [[ $previous == --dsn ]]; then
     compopt +o default
+  elif ((COMP_CWORD == 1)) && [[ $word != -* ]]; then
+    mapfile -t COMPREPLY < <(compgen -W 'init join token remove-host leave renew rekey' -- "$word")
   elif [[ $word == -* ]]; then
     mapfile -t COMPREPLY < <(compgen -W "$options --show-tuning --follow-leader --version --help" -- "$word")
   fi

@@ -10,4 +10,4 @@ _arguments \
   '--follow-leader[Keep a PgBouncer on this host pointed to the leader]' \
   '--version[Print the version]' \
   {-h,--help}'[Print the usage]' \
-  ':configuration file:_files'
+  ':command or configuration file:{compadd init join token remove-host leave renew rekey; _files}'

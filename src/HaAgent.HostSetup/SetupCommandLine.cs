@@ -13,6 +13,9 @@ internal static class SetupCommandLine
     private const int UsageExitCode = 2;
     private const int MaxTokenLength = 1000;
 
+    /// <summary>Only the Ansible role gives this option, and the hidden ones that depend on it.</summary>
+    private static readonly Option<bool> Prepared = new("--prepared") { Hidden = true, Arity = ArgumentArity.Zero };
+
     public static bool IsCommand(string argument) => argument is "init" or "join" or "token" or "remove-host" or "leave" or "renew" or "rekey";
 
     /// <returns>The exit code.</returns>
@@ -44,15 +47,23 @@ internal static class SetupCommandLine
         var replace = CreateFlag("--replace-certificate", "With --adopt, replace a certificate that you have installed.");
         var recover = CreateFlag("--recover", "Make this host the primary after etcd has lost its quorum for good.");
         var lost = new Option<string[]>("--lost") { Description = "With --recover, the address of a lost host. Repeat it for each.", HelpName = "ADDRESS" };
-        return Create("init", "Create a cluster on this host.", [cluster, name, address, database, adopt, server, replace, recover, lost], (line, plan) =>
+        var oldEtcd = new Option<string>("--old-etcd") { Hidden = true };
+        return Create("init", "Create a cluster on this host.", [cluster, name, address, database, adopt, server, replace, recover, lost, Prepared, oldEtcd], (line, plan) =>
         {
+            RequireOnlyWith(line, Prepared, oldEtcd);
             RequireOnlyWith(line, adopt, server, replace);
             RequireOnlyWith(line, recover, lost);
             RequireWithout(line, adopt, database);
             RequireWithout(line, recover, adopt, database, name, address);
+            string[] addresses = [.. (line.GetValue(lost) ?? []).SelectMany(list => list.Split(','))];
+            if (line.GetValue(Prepared))
+            {
+                return RunPreparedAsync(new(plan), host => line.GetValue(oldEtcd) is { } id ? host.RecoverAsync(new(addresses, id)) : host.InitAsync());
+            }
+
             if (line.GetValue(recover))
             {
-                return new HostRecovery([.. (line.GetValue(lost) ?? []).SelectMany(list => list.Split(','))], plan).RunAsync();
+                return new HostRecovery(addresses, plan).RunAsync();
             }
 
             var given = line.GetValue(cluster) ?? throw new SetupException("Name the cluster, as in 'haagent init shop'.");
@@ -72,8 +83,15 @@ internal static class SetupCommandLine
         var witness = CreateFlag("--witness", "Run only etcd on this host.");
         var noEtcd = CreateFlag("--no-etcd", "Run only PostgreSQL on this host.");
         var aside = CreateFlag("--set-data-aside", "Join although this host has data, which is kept but no longer used.");
-        return Create("join", "Add this host to a cluster. Without a token, continue or repair its join.", [token, name, witness, noEtcd, aside], (line, plan) =>
+        var members = new Option<string[]>("--etcd") { Hidden = true };
+        return Create("join", "Add this host to a cluster. Without a token, continue or repair its join.", [token, name, witness, noEtcd, aside, Prepared, members], (line, plan) =>
         {
+            RequireOnlyWith(line, Prepared, members);
+            if (line.GetValue(Prepared))
+            {
+                return RunPreparedAsync(new(plan, [.. (line.GetValue(members) ?? []).Select(url => new Uri(url))]), host => host.JoinAsync());
+            }
+
             RequireWithout(line, witness, noEtcd);
             var request = new JoinRequest(ReadToken(line.GetValue(token)), line.GetValue(name), line.GetValue(witness), !line.GetValue(noEtcd), line.GetValue(aside));
             return new JoinCommand(request, plan).RunAsync();
@@ -86,8 +104,13 @@ internal static class SetupCommandLine
         var off = CreateFlag("--switched-off", "Remove another host, which is lost.");
         var noStrict = CreateFlag("--no-strict", "Also turn synchronous_mode_strict off.");
         var local = CreateFlag("--local", "Only erase this host's setup, because it cannot reach the cluster or is a copy.");
-        return Create("remove-host", "Remove a host from the cluster. Its data is kept.", [name, off, noStrict, local], (line, plan) =>
+        return Create("remove-host", "Remove a host from the cluster. Its data is kept.", [name, off, noStrict, local, Prepared], (line, plan) =>
         {
+            if (line.GetValue(Prepared))
+            {
+                return RunPreparedAsync(new(plan), host => host.RemoveAsync(line.GetRequiredValue(name)));
+            }
+
             RequireWithout(line, local, off, noStrict);
             return new HostRemoval(new(line.GetRequiredValue(name), line.GetValue(off), line.GetValue(noStrict), line.GetValue(local)), plan).RunAsync();
         });
@@ -126,14 +149,15 @@ internal static class SetupCommandLine
         }
 
         symbols.OfType<Option>().Concat([dryRun, yes]).ToList().ForEach(command.Add);
-        command.SetAction((line, _) => ExecuteAsync(new(line.GetValue(dryRun), line.GetValue(yes)), plan => run(line, plan)));
+        command.SetAction((line, _) => ExecuteAsync(new(line.GetValue(dryRun), line.GetValue(yes)), IsGiven(line, Prepared), plan => run(line, plan)));
         return command;
     }
 
-    private static async Task<int> ExecuteAsync(SetupPlan plan, Func<SetupPlan, Task> run)
+    private static async Task<int> ExecuteAsync(SetupPlan plan, bool isPrepared, Func<SetupPlan, Task> run)
     {
         try
         {
+            RequireSuitableHost(isPrepared);
             using var exclusive = LockHost();
             await run(plan);
             return 0;
@@ -146,12 +170,24 @@ internal static class SetupCommandLine
         }
     }
 
-    /// <exception cref="SetupException">The host is unsuitable, or another command is running on it.</exception>
-    private static FileStream LockHost()
+    private static async Task RunPreparedAsync(PreparedHost host, Func<PreparedHost, Task> run)
+    {
+        using (host)
+        {
+            await run(host);
+        }
+    }
+
+    private static void RequireSuitableHost(bool isPrepared)
     {
         if (UnixFileSystem.CurrentUserId != SystemUser.Root.Id)
         {
             throw new SetupException("Run this command as root.");
+        }
+
+        if (isPrepared)
+        {
+            return;
         }
 
         if (!Directory.Exists("/run/systemd/system") || !File.Exists("/etc/debian_version") || !File.Exists("/usr/bin/haagent"))
@@ -163,7 +199,11 @@ internal static class SetupCommandLine
         {
             throw new SetupException("Ansible manages this host. Use its playbooks.");
         }
+    }
 
+    /// <exception cref="SetupException">Another command is running on this host.</exception>
+    private static FileStream LockHost()
+    {
         try
         {
             return new("/run/haagent-setup.lock", new FileStreamOptions { Mode = FileMode.OpenOrCreate, Access = FileAccess.Write, Share = FileShare.None, UnixCreateMode = HostFiles.Private });

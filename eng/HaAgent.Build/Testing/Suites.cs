@@ -93,6 +93,11 @@ internal static class Suites
         WithPackages(NativeEndToEnd)
             .WithArguments("-namespace", $"{EndToEnd.Project}.Ansible", "-explicit", "on", "-parallelMode", "none");
 
+    /// <summary>The commands for hosts, from the package in <c>artifacts/packages</c>.</summary>
+    public static TestSuite HostSetup { get; } =
+        WithPackages(NativeEndToEnd)
+            .WithArguments("-namespace", $"{EndToEnd.Project}.HostSetup", "-explicit", "on", "-parallelMode", "none");
+
     /// <summary>The backend on a real API server, and the Helm chart on a cluster with three nodes.</summary>
     public static IReadOnlyList<TestSuite> Kubernetes { get; } =
     [

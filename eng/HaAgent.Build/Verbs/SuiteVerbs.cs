@@ -61,6 +61,13 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
         return await BuildAndRunAsync([suite], selection);
     }
 
+    public async Task<int> SetupAsync(TestSelection selection)
+    {
+        await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);
+        await new Packager(cancellation).WriteAsync([TargetArchitecture.Amd64], [PackageFormat.Deb]);
+        return await BuildAndRunAsync([Suites.HostSetup], selection);
+    }
+
     public async Task<int> AnsibleAsync(TestSelection selection)
     {
         await NativePrograms.EnsureCurrentAsync(idlePriority: false, cancellation);

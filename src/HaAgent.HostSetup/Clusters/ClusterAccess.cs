@@ -77,6 +77,7 @@ internal sealed class ClusterAccess : IAsyncDisposable
         var service = EtcdService.Of(_host);
         await service.ConfigureAsync();
         await service.CreateAsync(Etcd, token);
+        await Accounts.CreateRolesAsync();
         await Accounts.EnableAsync();
         await RegisterAsync();
         await EtcdHostsFile.WriteAsync(_host, [service.ClientUrl]);

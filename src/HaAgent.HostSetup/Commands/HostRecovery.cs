@@ -59,11 +59,11 @@ internal sealed partial class HostRecovery(string[] lost, SetupPlan plan)
 
         plan.Warn(preview.Split("Nothing was changed")[0].Trim());
         plan.Warn($"Continue only if {string.Join(" and ", lost)} cannot run PostgreSQL. An unreachable host may still accept writes.");
-        return new(lost, match.Groups[1].Value, $"haagent-{HostState.CreateId()}");
+        return new(lost, match.Groups[1].Value);
     }
 
     /// <summary>The renamed directory shows a repeated command that the current one is already the new etcd's.</summary>
-    private static async Task SetOldEtcdAsideAsync(RecoveryChoice choice)
+    public static async Task SetOldEtcdAsideAsync(RecoveryChoice choice)
     {
         var suffix = $"before-recovery-{choice.OldEtcd}";
         if (!Directory.Exists($"{EtcdService.DataDirectory}.{suffix}"))
@@ -74,7 +74,7 @@ internal sealed partial class HostRecovery(string[] lost, SetupPlan plan)
         }
     }
 
-    private static async Task PromoteAsync(RecoveryChoice choice)
+    public static async Task PromoteAsync(RecoveryChoice choice)
     {
         await HostShell.SystemctlAsync("enable", "--now", AgentService.Unit);
         await AgentService.ControlAsync(["recover", .. GetOptions(choice.Lost), "--old-etcd", choice.OldEtcd, "--force"]);

@@ -16,8 +16,7 @@ internal sealed class EtcdAccounts(EtcdAdmin etcd, string cluster)
     /// <summary>The role of the agents, which may access only their keys.</summary>
     public string AgentRole => $"haagent-{cluster}";
 
-    /// <summary>Creates the roles, and turns authentication on.</summary>
-    public async Task EnableAsync()
+    public async Task CreateRolesAsync()
     {
         var permission = new Permission
         {
@@ -29,8 +28,10 @@ internal sealed class EtcdAccounts(EtcdAdmin etcd, string cluster)
         await CallAsync((auth, options) => auth.RoleGrantPermissionAsync(new() { Name = AgentRole, Perm = permission }, options));
         await CallAsync((auth, options) => auth.RoleAddAsync(new() { Name = Root }, options));
         await AddAsync(Root, Root);
-        await CallAsync((auth, options) => auth.AuthEnableAsync(new(), options));
     }
+
+    /// <summary>Turns authentication on. The roles must exist.</summary>
+    public Task EnableAsync() => CallAsync((auth, options) => auth.AuthEnableAsync(new(), options));
 
     public Task AddAgentAsync(string user) => AddAsync(user, AgentRole);
 

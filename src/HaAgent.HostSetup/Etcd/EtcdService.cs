@@ -11,8 +11,8 @@ namespace HaAgent.HostSetup.Etcd;
 internal sealed partial record EtcdService(string Name, Uri ClientUrl, Uri PeerUrl)
 {
     public const string DataDirectory = "/var/lib/etcd/haagent";
+    public const string SettingsFile = "/etc/haagent/etcd.env";
     private const string Program = "/usr/bin/etcd";
-    private const string SettingsFile = "/etc/haagent/etcd.env";
     private const string InitialFile = "/etc/haagent/etcd-initial.env";
     private const string DropInFile = "/etc/systemd/system/etcd.service.d/haagent.conf";
 

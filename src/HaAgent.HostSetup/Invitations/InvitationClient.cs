@@ -41,17 +41,20 @@ internal sealed class InvitationClient
             );
         }
 
-        var skew = DateTimeOffset.UtcNow - greeting.Time;
-        if (skew.Duration() > MaxClockSkew)
-        {
-            throw new SetupException(
-                $"The clock of this host is {skew.Duration().TotalSeconds:0} s {(skew.Ticks > 0 ? "ahead of" : "behind")} "
-                    + $"that of {token.Address}. Set both clocks, for example with 'timedatectl set-ntp on'."
-            );
-        }
-
-        return new(token, authority);
+        return DescribeSkew(DateTimeOffset.UtcNow - greeting.Time, token.Address) is { } problem
+            ? throw new SetupException(problem)
+            : new(token, authority);
     }
+
+    /// <summary>Returns null if the clocks agree well enough for certificates, schedules and logs.</summary>
+    /// <param name="skew">How far this host's clock is ahead.</param>
+    public static string? DescribeSkew(TimeSpan skew, IPAddress member) =>
+        skew.Duration() <= MaxClockSkew
+            ? null
+            : $"The clock of this host is {skew.Duration().TotalSeconds:0} s {DescribeDirection(skew)} that of {member}. "
+                + "Set both clocks, for example with 'timedatectl set-ntp on'.";
+
+    private static string DescribeDirection(TimeSpan skew) => skew > TimeSpan.Zero ? "ahead of" : "behind";
 
     public static void ForgetClaim() => HostFiles.Delete(ClaimFile);
 

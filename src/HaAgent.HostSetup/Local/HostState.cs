@@ -201,8 +201,12 @@ internal sealed record DistributionServer(int Version, string Name, string DataD
 
 /// <summary>The choices of a recovery, which a repeated command must not make again.</summary>
 /// <param name="OldEtcd">The cluster ID of the etcd that has lost its quorum.</param>
-/// <param name="Token">The <c>--initial-cluster-token</c> of the new etcd.</param>
-internal sealed record RecoveryChoice(string[] Lost, string OldEtcd, string Token);
+internal sealed record RecoveryChoice(string[] Lost, string OldEtcd)
+{
+    /// <summary>The <c>--initial-cluster-token</c> of the new etcd. It is new, because each etcd is replaced once.</summary>
+    [JsonIgnore]
+    public string Token => $"haagent-after-{OldEtcd}";
+}
 
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,

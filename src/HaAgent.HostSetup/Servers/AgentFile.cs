@@ -36,6 +36,8 @@ internal static class AgentFile
             ["ctl"] = new JsonObject { ["cacert"] = HostFiles.CaCertificate, ["certfile"] = HostFiles.MemberCertificate },
             ["postgresql"] = CreateServerSection(host, version),
             ["watchdog"] = new JsonObject { ["mode"] = "off" },
+
+            // This section is the last, so that the manual's commands can append to it.
             ["haagent"] = new JsonObject
             {
                 ["wait_for_peer_after_boot"] = true,
@@ -72,7 +74,7 @@ internal static class AgentFile
         }
 
         var root = Create(host, version);
-        root["bootstrap"] = bootstrap;
+        root.Insert(root.IndexOf("postgresql"), "bootstrap", bootstrap);
         return root;
     }
 

@@ -19,7 +19,7 @@ internal sealed partial class AnsibleSite : IAsyncDisposable
     private const string Playbook =
         "LANG=C.UTF-8 ANSIBLE_STDOUT_CALLBACK=default ansible-playbook -i /root/inventory.yml -vvv --diff haagent.cluster.";
 
-    private const string MountOverlay = """
+    public const string MountOverlay = """
         mkdir -p -m 755 "$1"/{upper,work,root}
         mount -t overlay overlay -o "lowerdir=$0,upperdir=$1/upper,workdir=$1/work" "$1/root"
         exec "${@:2}"

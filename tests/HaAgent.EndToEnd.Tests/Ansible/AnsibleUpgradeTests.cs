@@ -8,7 +8,10 @@ namespace HaAgent.EndToEnd.Tests.Ansible;
 public sealed class AnsibleUpgradeTests : IAsyncDisposable
 {
     private const string HashStoredFiles = """
-        sha256sum /var/lib/haagent-ansible/{host,secrets}.json /etc/haagent/passwords/* /etc/haagent/tls/*
+        sha256sum /var/lib/haagent-ansible/{host,secrets}.json /etc/haagent/passwords/* /etc/haagent/tls/* \
+          /etc/haagent/etcd*.env
+        haagentctl show-config | grep -E '^(ttl|loop_wait|retry_timeout|synchronous_mode)'
+        systemctl show --property=InvocationID etcd
         """;
 
     private readonly TutorialDeployment _deployment = new()

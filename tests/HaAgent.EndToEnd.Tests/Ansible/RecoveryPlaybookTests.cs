@@ -32,6 +32,7 @@ public sealed class RecoveryPlaybookTests : IAsyncDisposable
         var replaced = _site["node2"];
         var survivor = _site["node3"];
         await survivor.RunAsync($"{Psql} -c 'CREATE TABLE orders AS SELECT 1 AS id'");
+        await survivor.RunAsync("haagentctl show-config | grep -x 'ttl: 10'");
         await _site.AssertRefusedAsync(Recover, "still responds");
         await _site.AssertRefusedAsync($"{Recover},node3", "names every host");
 
@@ -42,7 +43,7 @@ public sealed class RecoveryPlaybookTests : IAsyncDisposable
         Print("the first write", clock);
 
         clock.Stop();
-        await _site.InterruptAsync(Recover, "Start the agent");
+        await _site.InterruptAsync(Recover, "Replace etcd, promote the member, and wait until it has committed a write");
         await _site.RunAsync(Recover);
         await Task.WhenAll(returned.SwitchOnAsync(), replaced.SwitchOnAsync());
         await returned.WaitUntilAsync(

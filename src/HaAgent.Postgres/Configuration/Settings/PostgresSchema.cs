@@ -73,7 +73,8 @@ public static class PostgresSchema
     );
 
     /// <summary>
-    /// The directory of <c>postgresql.conf</c>, as in the <see href="docs/start/debian.md">Debian layout</see>.
+    /// The directory of <c>postgresql.conf</c>, as in the
+    /// <see href="docs/start/manual-setup.md#adopt-a-debian-server">Debian layout</see>.
     /// </summary>
     /// <value>as <c>data_dir</c></value>
     public static readonly Setting<string?> ConfigDirectory = Section.Optional("config_dir", FullPath, AtStartup);

@@ -16,7 +16,7 @@ namespace HaAgent.Postgres.Tests.Configuration.Files;
 
 /// <summary>
 /// Tests how the agent adopts clusters created by <c>pg_createcluster</c>, which keeps the configuration files outside
-/// the data directory. See docs/start/debian.md.
+/// the data directory. See docs/start/manual-setup.md.
 /// </summary>
 public sealed class DebianLayoutTests : IAsyncDisposable
 {
@@ -178,7 +178,7 @@ public sealed class DebianLayoutTests : IAsyncDisposable
             GRANT EXECUTE ON FUNCTION pg_catalog.pg_read_binary_file(text) TO rewinder;
             GRANT EXECUTE ON FUNCTION pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean) TO rewinder;
             """
-        ); // These grants are from docs/start/debian.md.
+        ); // These grants are from docs/start/manual-setup.md.
         await using var b = await a.StartReplicaAsync("b", UseDebianLayout(a.RootDirectory, "b"));
         await DivergenceSetup.DivergeAsync(a, b);
         a.Server.Kill();

@@ -30,8 +30,8 @@
 # A later cluster on this host counts its recoveries from the beginning.
 - name: Delete the data of abandoned etcd clusters
   ansible.builtin.shell:
-    cmd: rm -r {{ _haagent_etcd_dir }}.before-recovery-*
-    removes: "{{ _haagent_etcd_dir }}.before-recovery-*"
+    cmd: rm -r {{ _haagent_etcd_dir }}.before-*
+    removes: "{{ _haagent_etcd_dir }}.before-*"
 
 - name: Delete the data
   when: haagent_delete_data != '' and 'haagent' in _haagent_leaving_record.components

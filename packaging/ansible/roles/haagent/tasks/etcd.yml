@@ -28,9 +28,13 @@
 
 - name: Add the new members of etcd, one at a time
   ansible.builtin.include_tasks: etcd_join.yml
-  loop: "{{ [] if _haagent_etcd_is_new or ansible_check_mode else _haagent_etcd_members | reject('in', _haagent_with_etcd_data) | list }}"
+  loop: "{{ [] if _haagent_etcd_is_new or ansible_check_mode else _haagent_learners.split() + _haagent_without_data }}"
   loop_control:
     loop_var: _haagent_turn
+  vars:
+    _haagent_without_data: "{{ _haagent_etcd_members | reject('in', _haagent_with_etcd_data) | list }}"
+    _haagent_learners: >-
+      {% for name in _haagent_with_etcd_data if ', false, true, ' in hostvars[name]._haagent_etcd_health.stdout | default('') %}{{ name }} {% endfor %}
 
 - name: Restart etcd for its new settings
   ansible.builtin.include_tasks: etcd_restart.yml

@@ -4,7 +4,7 @@
   ansible.builtin.copy:
     content: |
       ETCD_INITIAL_CLUSTER={{ _haagent_etcd_peers.split() | join(',') }}
-      ETCD_INITIAL_CLUSTER_STATE={{ 'new' if _haagent_etcd_is_new else 'existing' }}
+      ETCD_INITIAL_CLUSTER_STATE=new
       {% if _haagent_recovery.number %}
       ETCD_INITIAL_CLUSTER_TOKEN={{ _haagent_recovery.token }}
       {% endif %}
@@ -28,22 +28,15 @@
     mode: "0600"
   when: not (_haagent_host.has_etcd_data and 'etcd' in _haagent_host.active)
 
-# An interrupted run may have left a learner too. Only etcd's leader can promote it, once it has caught up.
-- name: Wait for the quorum of etcd, and promote a learner # noqa: risky-shell-pipe
-  ansible.builtin.shell: |
-    {% for name in _haagent_with_etcd_data + _haagent_etcd_members | difference(_haagent_with_etcd_data) if not _haagent_etcd_is_new %}
-    ctl="{{ _haagent_etcdctl }} --command-timeout 2s --endpoints https://{{ _haagent_hosts[name].address }}:{{ _haagent_ports.etcd }}"
-    if [ -z "$found" ] && $ctl endpoint status | grep -qE ', true, false, '; then
-      found=yes
-      $ctl member list | grep ', {{ inventory_hostname }}, .*, true$' | cut -d, -f1 | xargs -r $ctl member promote || exit 1
-    fi
-    {% endfor %}
-    {{ _haagent_etcdctl }} endpoint health
+# An interrupted run may have left a learner, which answers only requests for its status.
+- name: Wait for the quorum of etcd # noqa: risky-shell-pipe
+  ansible.builtin.shell: >-
+    {{ _haagent_etcdctl }} endpoint status | grep -o ', false, true, ' || {{ _haagent_etcdctl }} endpoint health
   register: _haagent_etcd_health
   until: _haagent_etcd_health.rc == 0
   retries: 15
   delay: 2
-  changed_when: "'promoted' in _haagent_etcd_health.stdout"
+  changed_when: false
   ignore_errors: true
 
 - name: Report that etcd has no quorum

@@ -36,13 +36,15 @@
   vars:
     _haagent_old_etcd: "{{ [_haagent_plan.old_etcd] if 'old_etcd' in _haagent_plan else _haagent_preview.stdout | regex_findall('--old-etcd ([0-9a-f]+)') }}"
     _haagent_started: "{{ _haagent_plan | combine({'number': _haagent_plan.number | int, 'old_etcd': _haagent_old_etcd[0]}) }}"
-    _haagent_old_dir: "{{ _haagent_etcd_dir }}.before-recovery-{{ _haagent_plan.number }}"
   block:
     - name: Check that the old etcd is known
       ansible.builtin.assert:
         that: _haagent_old_etcd | length == 1
         fail_msg: "{{ _haagent_data_dir }}.haagent-record lacks the ID of etcd. Follow the manual's procedure without Ansible."
         quiet: true
+
+    - name: Find the commands for etcd
+      ansible.builtin.include_tasks: host_commands.yml
 
     - name: Record the start of the recovery
       ansible.builtin.import_tasks: recovery_record.yml
@@ -75,43 +77,9 @@
       no_log: true
       diff: false
 
-    - name: Describe the new etcd
-      ansible.builtin.copy:
-        content: |
-          ETCD_INITIAL_CLUSTER={{ inventory_hostname }}=https://{{ _haagent_host.address }}:{{ _haagent_ports.etcd_peer }}
-          ETCD_INITIAL_CLUSTER_STATE=new
-          ETCD_INITIAL_CLUSTER_TOKEN={{ _haagent_plan.token }}
-        dest: /etc/haagent/etcd-initial.env
-        mode: "0644"
-
-    - name: Stop the agent, and set the data of the old etcd aside
-      ansible.builtin.shell:
-        cmd: |
-          set -e
-          systemctl stop haagent
-          {{ _haagent_kill_etcd }}
-          mkdir -p {{ _haagent_etcd_dir }}
-          mv -T {{ _haagent_etcd_dir }} {{ _haagent_old_dir }}
-        creates: "{{ _haagent_old_dir }}"
-
-    - name: Start the new etcd
-      ansible.builtin.systemd:
-        name: etcd
-        state: started
-
-    - name: Limit the agents to the keys of their cluster
-      ansible.builtin.import_tasks: etcd_users.yml
-
-    - name: Start the agent
-      ansible.builtin.systemd:
-        name: haagent
-        state: started
-        no_block: true
-
-    - name: Promote the member, and wait until it has committed a write
+    - name: Replace etcd, promote the member, and wait until it has committed a write
       ansible.builtin.command: >-
-        {{ _haagent_ctl }} recover --lost {{ _haagent_plan.lost | join(' --lost ') }} --old-etcd {{ _haagent_started.old_etcd }} --force
-      register: _haagent_promoted
+        /usr/bin/haagent init --recover --prepared --lost {{ _haagent_plan.lost | join(',') }} --old-etcd {{ _haagent_started.old_etcd }}
       changed_when: true
 
     - name: Record the end of the recovery
@@ -122,5 +90,5 @@
     - name: Show the result
       ansible.builtin.debug:
         msg:
-          - "{{ _haagent_promoted.stdout_lines[-1] }}"
+          - "{{ inventory_hostname }} is the primary, and has committed a test write."
           - It has no standby. Start the lost hosts where it can reach them, or replace them in the inventory, and run deploy.

@@ -25,6 +25,10 @@
     fail_msg: No other host has the data of PostgreSQL or etcd. Add one with the playbook deploy first.
     quiet: true
 
+- name: Find the commands for etcd
+  ansible.builtin.include_tasks: host_commands.yml
+  when: inventory_hostname in _haagent_with_etcd_data[:1]
+
 - name: Stop the member
   when: _haagent_is_first
   vars:
@@ -85,12 +89,11 @@
       ansible.builtin.import_tasks: stop_member.yml
       delegate_to: "{{ haagent_remove }}"
 
-# etcd refuses the removal if the remaining members would have no quorum.
+# The command refuses the removal if the remaining members would have no quorum.
 - name: Remove the host from etcd
-  ansible.builtin.include_tasks: etcd_remove.yml
-  vars:
-    _haagent_etcd_remote: "{{ _haagent_etcdctl }}"
-    _haagent_etcd_pattern: "{{ haagent_remove }}"
+  ansible.builtin.command: /usr/bin/haagent remove-host {{ haagent_remove }} --prepared --yes
+  register: _haagent_etcd_removed
+  changed_when: _haagent_etcd_removed.stdout != ''
   when: inventory_hostname in _haagent_with_etcd_data[:1]
 
 - name: Clean up the host

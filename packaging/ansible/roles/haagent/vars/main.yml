@@ -173,6 +173,15 @@ _haagent_new_files: "{{ ansible_play_hosts | map('extract', hostvars, '_haagent_
 _haagent_dynamic_config: >-
   {{ lookup('ansible.builtin.template', 'dynamic.yml.j2') | from_yaml
      | combine({'postgresql': {'parameters': haagent_parameters}}, haagent_dynamic_config, recursive=true) }}
+# Only a new cluster gets the short timing, and only through bootstrap.dcs, so no later run changes it. Another DCS may
+# need a longer lease, and a watchdog would reset the host after a stall of five seconds.
+_haagent_short_timing: {ttl: 10, loop_wait: 2, retry_timeout: 4}
+_haagent_agent_configs: "{{ _haagent_members | map('extract', hostvars, ['_haagent_info', 'agent_config']) | select | list }}"
+_haagent_has_short_timing: >-
+  {{ not (haagent_dcs or haagent_watchdog | bool or _haagent_short_timing | select('in', _haagent_dynamic_config) | list)
+     and (_haagent_agent_configs | map('from_yaml') | map(attribute='bootstrap.dcs.ttl', default=0) | select('==', 10) | list | length > 0
+          or not (_haagent_agent_configs or _haagent_with_data)) }}
+_haagent_initial_timing: "{{ _haagent_short_timing if _haagent_has_short_timing | bool else {} }}"
 _haagent_has_scripts: >-
   {{ [haagent_local_config, haagent_dynamic_config, haagent_parameters] | to_json(vault_to_text=true)
      is search('(callbacks|before_stop|pre_promote|post_bootstrap|post_init|command)":') }}

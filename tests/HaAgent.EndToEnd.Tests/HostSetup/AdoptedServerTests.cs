@@ -1,0 +1,138 @@
+using HaAgent.EndToEnd.Tests.Ansible;
+using HaAgent.EndToEnd.Tests.Examples;
+
+namespace HaAgent.EndToEnd.Tests.HostSetup;
+
+/// <summary>Runs docs/start/one-server.md with a server that has slots, md5 logins and included files.</summary>
+public sealed class AdoptedServerTests : IAsyncDisposable
+{
+    private const string Page = "docs/start/one-server.md";
+    private const string Password = "secret";
+
+    private const string CreateProductionServer = $"""
+        cd /etc/postgresql/*/main
+        printf '%s\n' wal_level=logical "listen_addresses='*'" max_connections=150 password_encryption=md5 archive_mode=on \
+          "archive_command='test -n %f'" shared_preload_libraries=pg_stat_statements pg_stat_statements.track=all >conf.d/own.conf
+        printf '# Gr\366\337e\nhost app app 10.0.0.0/24 md5\n' >>pg_hba.conf
+        systemctl restart 'postgresql@*'
+        runuser -u postgres -- psql -v ON_ERROR_STOP=1 <<<"
+          CREATE ROLE app LOGIN PASSWORD '{Password}'; CREATE DATABASE app OWNER app; ALTER SYSTEM SET work_mem = '17MB';
+          SELECT pg_reload_conf(), pg_create_physical_replication_slot('barman', true);
+          SELECT pg_create_logical_replication_slot('cdc', 'pgoutput');"
+        """;
+
+    private const string KeptState = """
+        SELECT string_agg(name || '=' || setting, ' ' ORDER BY name) FROM pg_settings
+         WHERE name IN ('wal_level', 'max_connections', 'password_encryption', 'archive_command', 'work_mem', 'shared_buffers',
+                        'pg_stat_statements.track', 'data_checksums')
+        UNION ALL SELECT string_agg(slot_name, ' ' ORDER BY slot_name) FROM pg_replication_slots WHERE slot_name !~ '^db'
+        UNION ALL SELECT rolpassword FROM pg_authid WHERE rolname = 'app'
+        UNION ALL SELECT system_identifier::text FROM pg_control_system()
+        """;
+
+    private const string HashFiles = "find /etc/postgresql -type f -exec sha256sum {} + | sort";
+    private const string Roles = "SELECT string_agg(rolname, ' ' ORDER BY rolname) FROM pg_roles";
+
+    private readonly SetupSite _site = new();
+
+    private DeploymentHost First => _site["db1"];
+
+    public ValueTask DisposeAsync() => _site.DisposeAsync();
+
+    [Fact(Explicit = true)]
+    public async Task KeepsTheServer_ThroughTheManualsSteps()
+    {
+        await _site.StartAsync(AnsibleSite.Debian13, count: 3, packages: "postgresql");
+        await First.RunAsync(CreateProductionServer);
+        var (state, roles) = (await First.QueryAsync(KeptState), await First.QueryAsync(Roles));
+        var rules = await First.RunAsync("sha256sum /etc/postgresql/*/main/pg_hba.conf");
+        var clients = await _site.StartClientsAsync(Password);
+
+        await _site.FollowAsync(Page, "Adopt the server");
+        await clients.AssertNoLossAsync("adopt the server, and join two hosts");
+        Assert.Equal(state, await First.QueryAsync(KeptState));
+
+        await First.WaitUntilAsync("haagentctl switchover --force");
+        await clients.AssertNoLossAsync("switch over");
+        Assert.Equal(state, await (await _site.FindAsync("Leader")).QueryAsync(KeptState));
+
+        await _site.FollowAsync(Page, "Leave the cluster");
+        await clients.AssertNoLossAsync("remove two hosts, and leave");
+        Assert.Equal((state, roles), (await First.QueryAsync(KeptState), await First.QueryAsync(Roles)));
+        Assert.Equal(rules, await First.RunAsync("sha256sum /etc/postgresql/*/main/pg_hba.conf"));
+        await First.RunAsync("systemctl is-active postgresql@17-main; ! pgrep -x 'haagent|etcd'");
+    }
+
+    [Fact(Explicit = true)]
+    public async Task PutsTheServerBack_IfTheAgentFails()
+    {
+        await _site.StartAsync(AnsibleSite.Debian12, count: 3);
+        await First.RunAsync(CreateProductionServer);
+        var clients = await _site.StartClientsAsync(Password);
+        await AssertRefusesAsync("ssl_ca_file", "/etc/ssl/certs/ssl-cert-snakeoil.pem", "has ssl_ca_file");
+        await AssertRefusesAsync("ssl", "on", "ALTER SYSTEM RESET ssl");
+        await AssertRefusesAsync("synchronous_standby_names", "other", "has synchronous_standby_names");
+        var before = (await First.RunAsync(HashFiles), await First.QueryAsync(KeptState), await First.QueryAsync(Roles));
+
+        await First.RunAsync("mkdir /run/systemd/system/haagent.service.d; printf '[Service]\\nExecStartPre=false\\nRestartSec=5\\n' >$_/test.conf");
+        Assert.Contains("runs the server as before", await _site.RunAsync("db1", "! haagent init shop --adopt 2>&1"), StringComparison.Ordinal);
+        await clients.AssertNoLossAsync("fail to adopt");
+        Assert.Equal(before, (await First.RunAsync(HashFiles), await First.QueryAsync(KeptState), await First.QueryAsync(Roles)));
+
+        await First.RunAsync("rm -r /run/systemd/system/haagent.service.d");
+        await _site.RunWithKillsAsync("db1", "haagent init shop --adopt");
+        await _site.RunAsync("db2", $"haagent join {await _site.GetTokenAsync("db1")}");
+        await _site.RunWithKillsAsync("db3", $"haagent join {await _site.GetTokenAsync("db1")} --witness");
+        await _site["db3"].RunAsync("test ! -e /etc/haagent/passwords");
+        await clients.AssertNoLossAsync("adopt with kills");
+
+        await First.WaitUntilAsync("haagentctl switchover --dry-run");
+        await First.SwitchOffAsync();
+        await clients.AssertNoLossAsync("lose the primary beside a witness");
+        await _site.RunAsync("db2", "haagent remove-host db1 --switched-off");
+        await _site.RunAsync("db3", "haagent remove-host db3");
+        await _site.RunAsync("db2", "haagent leave");
+        await clients.AssertNoLossAsync("leave on a host that has joined");
+        Assert.Equal(before.Item2, await _site["db2"].QueryAsync(KeptState));
+    }
+
+    [Fact(Explicit = true)]
+    public async Task UpgradesAnAdoptedServer_AndLeavesWithTheNewVersion()
+    {
+        await _site.StartAsync(AnsibleSite.Debian13, count: 3, packages: "./haagent_*.deb etcd-server");
+        const string InstallOld = """
+            echo 'deb [trusted=yes] file:/srv/pgdg/apt trixie-pgdg main' >/etc/apt/sources.list.d/old.list
+            apt-get update; apt-get install --yes postgresql-15
+            """;
+        const string InstallNew = """
+            echo 'create_main_cluster = false' >>/etc/postgresql-common/createcluster.conf
+            apt-get install --yes postgresql-17
+            """;
+        await Task.WhenAll(First.RunAsync(InstallOld), _site["db2"].RunAsync(InstallOld), AnsibleSite.InstallAsync(_site["db3"], "postgresql"));
+        await First.RunAsync(CreateProductionServer);
+        await First.RunAsync("runuser -u postgres -- psql -c 'SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots'");
+        var clients = await _site.StartClientsAsync(Password);
+        var tokens = SetupSite.ListTokens(await _site.RunAsync("db1", "haagent init shop --adopt"));
+        await _site.RunAsync("db2", $"haagent join {tokens[0]}");
+        await _site.AssertRefusedAsync("db3", $"haagent join {tokens[1]}", "runs PostgreSQL 15");
+
+        await Task.WhenAll(First.RunAsync(InstallNew), _site["db2"].RunAsync(InstallNew));
+        await _site.RunAsync("db1", "haagentctl upgrade --to 17 --force");
+        await _site.RunAsync("db3", $"haagent join {await _site.GetTokenAsync("db2")}");
+        await clients.AssertNoLossAsync("upgrade, and join a host");
+
+        await _site.FollowAsync(Page, "Leave the cluster");
+        await clients.AssertNoLossAsync("leave");
+        await First.RunAsync("systemctl is-active postgresql@17-shop");
+        Assert.Equal("17MB|150", await First.QueryAsync("SELECT current_setting('work_mem'), current_setting('max_connections')"));
+    }
+
+    private async Task AssertRefusesAsync(string parameter, string value, string message)
+    {
+        await First.QueryAsync($"ALTER SYSTEM SET {parameter} = '{value}'");
+        await First.QueryAsync("SELECT pg_reload_conf()");
+        await _site.AssertRefusedAsync("db1", "haagent init shop --adopt", message);
+        await First.QueryAsync($"ALTER SYSTEM RESET {parameter}");
+        await First.QueryAsync("SELECT pg_reload_conf()");
+    }
+}
