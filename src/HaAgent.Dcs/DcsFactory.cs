@@ -48,7 +48,10 @@ public static class DcsFactory
 
     /// <summary>Parses the keys of a cluster, which another client has read from etcd.</summary>
     public static ClusterState ParseEtcdKeys(Etcdserverpb.RangeResponse range, string prefix) =>
-        ClusterStateParser.Parse(range.Kvs.Select(key => EtcdRequests.ToStoredKey(key, prefix)), clusterId: range.Header.ClusterId);
+        ClusterStateParser.Parse(
+            range.Kvs.Select(key => EtcdRequests.ToStoredKey(key, prefix)),
+            clusterId: range.Header.ClusterId
+        );
 
     /// <summary>Validates a DCS section of the configuration and returns its backend. Opens no connection.</summary>
     /// <param name="sectionName">The name of the section, which selects the backend, such as <c>etcd3</c>.</param>

@@ -92,7 +92,7 @@ internal static class Waits
     public static readonly WaitEnd.Operator ReplacedDcs = new(
         "A host has returned after a recovery from a lost quorum",
         "The cluster continues with another etcd, so a leader of the old one would be a second primary",
-        "Run the playbook deploy. Without Ansible, stop the old etcd, configure the new one, and restart the agent. If this etcd was rebuilt with its original token, rebuild it with another.",
+        "Run the playbook deploy, or haagent join with --set-data-aside. By hand, stop the old etcd, configure the new one, and restart the agent. If this etcd was rebuilt with its original token, rebuild it with another.",
         _ => AdviceCommands.RestartAgentAndServer()
     );
 

@@ -25,6 +25,8 @@ internal sealed class ClusterAuthority
 
     public DateTimeOffset ExpiresAt => _own.NotAfter;
 
+    public bool HasPredecessor => _related.Length > 0;
+
     /// <summary>Whether a <c>rekey</c> is unfinished on this host.</summary>
     public bool TrustsPrevious => _related.Any(IsSelfSigned);
 
@@ -41,7 +43,13 @@ internal sealed class ClusterAuthority
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = CreateAuthorityRequest(CreateName($"{cluster} CA {HostState.CreateId()}"), new PublicKey(key));
         var generator = X509SignatureGenerator.CreateForECDsa(key);
-        using var own = request.Create(request.SubjectName, generator, now.AddDays(-1), now.AddYears(LifetimeYears), CreateSerial());
+        using var own = request.Create(
+            request.SubjectName,
+            generator,
+            now.AddDays(-1),
+            now.AddYears(LifetimeYears),
+            CreateSerial()
+        );
         return new(own.CopyWithPrivateKey(key), []);
     }
 
@@ -83,7 +91,8 @@ internal sealed class ClusterAuthority
     public ClusterAuthority WithoutPrevious() => new(_own, CrossCertificates);
 
     /// <summary>Returns whether this CA was made from another one by an unfinished <c>rekey</c>.</summary>
-    public bool Succeeds(ClusterAuthority previous) => _related.Any(related => GetFingerprint(related) == previous.Fingerprint);
+    public bool Succeeds(ClusterAuthority previous) =>
+        _related.Any(related => GetFingerprint(related) == previous.Fingerprint);
 
     public bool IsValidAt(DateTimeOffset time) => _own.NotBefore <= time && time < ExpiresAt;
 
@@ -114,7 +123,9 @@ internal sealed class ClusterAuthority
         OidCollection serverAndClient = [new Oid("1.3.6.1.5.5.7.3.1"), new Oid("1.3.6.1.5.5.7.3.2")];
         request.CertificateExtensions.Add(alternatives.Build());
         request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForEndEntity(critical: true));
-        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true));
+        request.CertificateExtensions.Add(
+            new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true)
+        );
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(serverAndClient, critical: false));
         using var certificate = Sign(request, expiresAt);
         return $"{ToPem([certificate, .. CrossCertificates])}{key.ExportPkcs8PrivateKeyPem()}\n";
@@ -125,9 +136,19 @@ internal sealed class ClusterAuthority
     {
         using var key = _own.GetECDsaPrivateKey()!;
         request.CertificateExtensions.Add(
-            X509AuthorityKeyIdentifierExtension.CreateFromCertificate(_own, includeKeyIdentifier: true, includeIssuerAndSerial: false)
+            X509AuthorityKeyIdentifierExtension.CreateFromCertificate(
+                _own,
+                includeKeyIdentifier: true,
+                includeIssuerAndSerial: false
+            )
         );
-        return request.Create(_own.SubjectName, X509SignatureGenerator.CreateForECDsa(key), _own.NotBefore, Limit(expiresAt), CreateSerial());
+        return request.Create(
+            _own.SubjectName,
+            X509SignatureGenerator.CreateForECDsa(key),
+            _own.NotBefore,
+            Limit(expiresAt),
+            CreateSerial()
+        );
     }
 
     private static CertificateRequest CreateAuthorityRequest(X500DistinguishedName name, PublicKey key) =>

@@ -38,7 +38,8 @@ internal static class HostCertificates
     }
 
     /// <summary>The certificate of etcd's administrator.</summary>
-    public static CertificateFile RootFile { get; } = new(HostFiles.EtcdRootCertificate, "root", "root", ["root.invalid"]);
+    public static CertificateFile RootFile { get; } =
+        new(HostFiles.EtcdRootCertificate, "root", "root", ["root.invalid"]);
 
     public static CertificateFile GetMemberFile(HostState host) =>
         new(
@@ -69,10 +70,17 @@ internal sealed record CertificateFile(string Path, string Owner, string CommonN
     }
 
     public async Task IssueAsync(ClusterAuthority authority, DateTimeOffset expiresAt) =>
-        HostFiles.Write(Path, authority.Issue(CommonName, Names, expiresAt), HostFiles.Private, await SystemUser.FindAsync(Owner));
+        HostFiles.Write(
+            Path,
+            authority.Issue(CommonName, Names, expiresAt),
+            HostFiles.Private,
+            await SystemUser.FindAsync(Owner)
+        );
 
     private static bool HasName(X509Certificate2 certificate, string name) =>
         certificate
             .Extensions.OfType<X509SubjectAlternativeNameExtension>()
-            .Any(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(ip => $"{ip}")).Contains(name));
+            .Any(names =>
+                names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(ip => $"{ip}")).Contains(name)
+            );
 }

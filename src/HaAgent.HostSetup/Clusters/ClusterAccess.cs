@@ -48,7 +48,11 @@ internal sealed class ClusterAccess : IAsyncDisposable
     {
         var roster = await Etcd.SurveyAsync();
         var records = (await Etcd.ReadPrefixAsync($"{_prefix}hosts/")).Kvs;
-        return new([.. records.Select(record => ParseHost(record.Value.ToStringUtf8()))], roster, await ReadStateAsync());
+        return new(
+            [.. records.Select(record => ParseHost(record.Value.ToStringUtf8()))],
+            roster,
+            await ReadStateAsync()
+        );
     }
 
     /// <summary>Reads the keys of the agents.</summary>
@@ -61,7 +65,10 @@ internal sealed class ClusterAccess : IAsyncDisposable
     /// <summary>Records this host, and gives its agent access to etcd.</summary>
     public async Task RegisterAsync()
     {
-        var record = JsonSerializer.Serialize(HostRecord.Of(_host, Authority.Fingerprint), HostRecordJson.Default.HostRecord);
+        var record = JsonSerializer.Serialize(
+            HostRecord.Of(_host, Authority.Fingerprint),
+            HostRecordJson.Default.HostRecord
+        );
         await Etcd.PutAsync($"{_prefix}hosts/{_host.Name}", record);
         if (_host.HasData)
         {
@@ -88,13 +95,17 @@ internal sealed class ClusterAccess : IAsyncDisposable
     {
         try
         {
-            return JsonSerializer.Deserialize(json, HostRecordJson.Default.HostRecord) is { Format: HostRecord.CurrentFormat } record
+            return
+                JsonSerializer.Deserialize(json, HostRecordJson.Default.HostRecord)
+                    is { Format: HostRecord.CurrentFormat } record
                 ? record
                 : throw new JsonException();
         }
         catch (JsonException)
         {
-            throw new SetupException("A host's record in etcd is damaged or has a later format. Upgrade haagent on this host.");
+            throw new SetupException(
+                "A host's record in etcd is damaged or has a later format. Upgrade haagent on this host."
+            );
         }
     }
 

@@ -17,7 +17,8 @@ internal static class ClusterOutcome
     public static Task WaitForPrimaryAsync(ClusterAccess access) =>
         Waiting.UntilAsync(
             async () =>
-                await access.ReadStateAsync() is { LeaderMember.IsRunningAsLeader: true, HasValidInitialize: true, Config: not null }
+                await access.ReadStateAsync()
+                    is { LeaderMember.IsRunningAsLeader: true, HasValidInitialize: true, Config: not null }
                     ? null
                     : "The cluster has no primary.",
             Timeout,
@@ -37,7 +38,8 @@ internal static class ClusterOutcome
         var addresses = (await access.ReadAsync()).DataHosts.Select(record => record.Address);
         var shell = SqlShell.Primary(addresses, host.Cluster.Port, host.Cluster.Rewinder);
         await Waiting.UntilAsync(
-            async () => await shell.FindCommitProblemAsync() is { } problem ? $"The test commit has failed: {problem}" : null,
+            async () =>
+                await shell.FindCommitProblemAsync() is { } problem ? $"The test commit has failed: {problem}" : null,
             Timeout / 4
         );
     }
@@ -48,7 +50,10 @@ internal static class ClusterOutcome
     /// <param name="headline">What the command has achieved.</param>
     public static void Print(string headline, ClusterProfile cluster, ClusterReading reading)
     {
-        var hosts = string.Join(',', reading.DataHosts.Select(record => HostNetwork.Join(record.Address, cluster.Port)));
+        var hosts = string.Join(
+            ',',
+            reading.DataHosts.Select(record => HostNetwork.Join(record.Address, cluster.Port))
+        );
         var password = cluster.Database is { } user ? $" and the password in {ClusterPasswords.GetPath(user)}" : "";
         Console.WriteLine(
             $"""

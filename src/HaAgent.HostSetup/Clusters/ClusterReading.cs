@@ -16,7 +16,11 @@ internal sealed record ClusterReading(HostRecord[] Hosts, EtcdRoster Roster, Clu
 
     /// <summary>The primary and the standbys that stream.</summary>
     public string[] Copies =>
-        [.. State.Members.Where(member => member.IsStreaming || member.Name == Primary).Select(member => member.Name.Value)];
+        [
+            .. State
+                .Members.Where(member => member.IsStreaming || member.Name == Primary)
+                .Select(member => member.Name.Value),
+        ];
 
     /// <summary>The leader, if it runs as a primary.</summary>
     public NodeName Primary => State.LeaderMember is { IsRunningAsLeader: true } leader ? leader.Name : NodeName.None;
@@ -35,7 +39,9 @@ internal sealed record ClusterReading(HostRecord[] Hosts, EtcdRoster Roster, Clu
     {
         if (State.IsAbandoned)
         {
-            throw new SetupException("A recovery has replaced this host's etcd. Run 'haagent join TOKEN --set-data-aside' with a token from the survivor.");
+            throw new SetupException(
+                "A recovery has replaced this host's etcd. Run 'haagent join TOKEN --set-data-aside' with a token from the survivor."
+            );
         }
 
         if (ValueParsers.ParseBool(GetSetting("pause")) == true)
@@ -44,10 +50,14 @@ internal sealed record ClusterReading(HostRecord[] Hosts, EtcdRoster Roster, Clu
         }
 
         // An interrupted removal may have left its own drain or forget running.
-        var isResumed = host.Stage == HostStage.Removing && State.Operations.Last?.Request.Kind is OperationKind.Drain or OperationKind.Forget;
+        var isResumed =
+            host.Stage == HostStage.Removing
+            && State.Operations.Last?.Request.Kind is OperationKind.Drain or OperationKind.Forget;
         if (State.Operations.Last is { IsOpen: true } && !isResumed)
         {
-            throw new SetupException("An operation is in progress. Follow it with 'haagentctl operation status --wait'.");
+            throw new SetupException(
+                "An operation is in progress. Follow it with 'haagentctl operation status --wait'."
+            );
         }
     }
 
@@ -79,7 +89,8 @@ internal sealed record ClusterReading(HostRecord[] Hosts, EtcdRoster Roster, Clu
             {
                 [var only] => $"Until etcd has a third host, the loss of {only} needs a manual recovery.",
                 [_, _] => EtcdMembership.DescribeTwoVoters(voters),
-                _ => $"etcd is down on {string.Join(" and ", voters.Where(voter => !voter.IsUp))}, so the loss of another host stops writes.",
+                _ =>
+                    $"etcd is down on {string.Join(" and ", voters.Where(voter => !voter.IsUp))}, so the loss of another host stops writes.",
             };
         }
 

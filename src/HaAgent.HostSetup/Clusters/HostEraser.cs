@@ -12,7 +12,12 @@ internal static class HostEraser
     /// <param name="kept">The files that a server without the agent still needs.</param>
     public static async Task EraseAsync(HostState host, params string[] kept)
     {
-        await HostShell.SystemctlAsync("disable", "--now", HostCertificates.RenewalTimer, HostCertificates.RenewalService);
+        await HostShell.SystemctlAsync(
+            "disable",
+            "--now",
+            HostCertificates.RenewalTimer,
+            HostCertificates.RenewalService
+        );
         await AgentService.DisableAsync();
         await EtcdService.UninstallAsync();
         AgentService.Uninstall();

@@ -5,7 +5,15 @@ namespace HaAgent.HostSetup.Clusters;
 
 /// <summary>A host of the cluster, as stored in etcd. The agents cannot read or change these records.</summary>
 /// <param name="Authority">The fingerprint of the CA that has issued the host's certificates.</param>
-internal sealed record HostRecord(int Format, string Id, string Name, string Address, bool HasData, string EtcdUser, string Authority)
+internal sealed record HostRecord(
+    int Format,
+    string Id,
+    string Name,
+    string Address,
+    bool HasData,
+    string EtcdUser,
+    string Authority
+)
 {
     public const int CurrentFormat = 1;
 

@@ -34,7 +34,10 @@ internal sealed class HostAdmission(HostState host, ClusterAccess access, SetupP
 
         if (host.HasData)
         {
-            plan.Add("Start the agent, and wait until it streams. It continues if this command is interrupted.", StartAgentAsync);
+            plan.Add(
+                "Start the agent, and wait until it streams. It continues if this command is interrupted.",
+                StartAgentAsync
+            );
         }
 
         plan.Add(ClusterOutcome.DescribeTest(host), FinishAsync);
@@ -42,7 +45,11 @@ internal sealed class HostAdmission(HostState host, ClusterAccess access, SetupP
         {
             reading = await access.ReadAsync();
             var strict = _hasMadeStrict ? " Strict mode is now on." : "";
-            ClusterOutcome.Print($"{host.Name} is {DescribeRole(reading)} of {host.Cluster.Name}.{strict}", host.Cluster, reading);
+            ClusterOutcome.Print(
+                $"{host.Name} is {DescribeRole(reading)} of {host.Cluster.Name}.{strict}",
+                host.Cluster,
+                reading
+            );
         }
     }
 
@@ -75,7 +82,8 @@ internal sealed class HostAdmission(HostState host, ClusterAccess access, SetupP
                 (await access.ReadStateAsync()).FindMember(new(host.Name)) switch
                 {
                     { IsStreaming: true } or { IsRunningAsLeader: true } => null,
-                    var member => $"{host.Name} does not stream yet. Its state is '{member?.StateText ?? "unknown"}', with {_copiedBytes >> 20} MB of data.",
+                    var member =>
+                        $"{host.Name} does not stream yet. Its state is '{member?.StateText ?? "unknown"}', with {_copiedBytes >> 20} MB of data.",
                 },
             StallTimeout,
             AgentService.Unit,
@@ -102,7 +110,10 @@ internal sealed class HostAdmission(HostState host, ClusterAccess access, SetupP
     {
         if (!host.HasData)
         {
-            await EtcdHostsFile.WriteAsync(host, (await access.Etcd.SurveyAsync()).Members.Select(peer => peer.ClientUrl));
+            await EtcdHostsFile.WriteAsync(
+                host,
+                (await access.Etcd.SurveyAsync()).Members.Select(peer => peer.ClientUrl)
+            );
         }
 
         var reading = await access.ReadAsync();
@@ -110,12 +121,14 @@ internal sealed class HostAdmission(HostState host, ClusterAccess access, SetupP
         {
             // A failover needs a standby that the leader has recorded as synchronous.
             await Waiting.UntilAsync(
-                async () => (await access.ReadStateAsync()).Sync.Voters.IsEmpty ? "No standby is synchronous yet." : null,
+                async () =>
+                    (await access.ReadStateAsync()).Sync.Voters.IsEmpty ? "No standby is synchronous yet." : null,
                 SyncTimeout
             );
         }
 
-        var isThird = host is { HasData: true, Stage: HostStage.Joining } && reading.Copies.Length >= CopiesForStrictMode;
+        var isThird =
+            host is { HasData: true, Stage: HostStage.Joining } && reading.Copies.Length >= CopiesForStrictMode;
         if (isThird && reading.IsSynchronous && reading.GetSetting(ClusterReading.StrictKey) is null)
         {
             await AgentService.ControlAsync("edit-config", "--set", $"{ClusterReading.StrictKey}=true", "--force");
@@ -129,7 +142,11 @@ internal sealed class HostAdmission(HostState host, ClusterAccess access, SetupP
     private string DescribeRole(ClusterReading reading)
     {
         var name = new NodeName(host.Name);
-        return (host.HasData, reading.Primary == name, reading.State.Sync.Voters.Contains(host.Name, StringComparer.OrdinalIgnoreCase)) switch
+        return (
+            host.HasData,
+            reading.Primary == name,
+            reading.State.Sync.Voters.Contains(host.Name, StringComparer.OrdinalIgnoreCase)
+        ) switch
         {
             (false, _, _) => "a witness",
             (_, true, _) => "the primary",

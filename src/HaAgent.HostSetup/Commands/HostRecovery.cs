@@ -42,7 +42,11 @@ internal sealed partial class HostRecovery(string[] lost, SetupPlan plan)
         });
         if (await plan.RunAsync())
         {
-            ClusterOutcome.Print($"{host.Name} is the primary of {host.Cluster.Name}.", host.Cluster, await access.ReadAsync());
+            ClusterOutcome.Print(
+                $"{host.Name} is the primary of {host.Cluster.Name}.",
+                host.Cluster,
+                await access.ReadAsync()
+            );
             Console.WriteLine("A host that returns must be given --set-data-aside.");
             await TokenCommand.PrintAsync(host, access, "join", count: 2);
         }
@@ -58,7 +62,9 @@ internal sealed partial class HostRecovery(string[] lost, SetupPlan plan)
         }
 
         plan.Warn(preview.Split("Nothing was changed")[0].Trim());
-        plan.Warn($"Continue only if {string.Join(" and ", lost)} cannot run PostgreSQL. An unreachable host may still accept writes.");
+        plan.Warn(
+            $"Continue only if {string.Join(" and ", lost)} cannot run PostgreSQL. An unreachable host may still accept writes."
+        );
         return new(lost, match.Groups[1].Value);
     }
 
@@ -77,13 +83,23 @@ internal sealed partial class HostRecovery(string[] lost, SetupPlan plan)
     public static async Task PromoteAsync(RecoveryChoice choice)
     {
         await HostShell.SystemctlAsync("enable", "--now", AgentService.Unit);
-        await AgentService.ControlAsync(["recover", .. GetOptions(choice.Lost), "--old-etcd", choice.OldEtcd, "--force"]);
+        await AgentService.ControlAsync([
+            "recover",
+            .. GetOptions(choice.Lost),
+            "--old-etcd",
+            choice.OldEtcd,
+            "--force",
+        ]);
     }
 
     private static async Task ForgetOthersAsync(HostState host)
     {
         var path = SidecarPaths.NextTo(host.DataDirectory, NodeRecordFormat.FileName);
-        var reading = NodeRecordFormat.Read(await File.ReadAllTextAsync(path), EtcdAccounts.GetPrefix(host.Cluster.Name), path);
+        var reading = NodeRecordFormat.Read(
+            await File.ReadAllTextAsync(path),
+            EtcdAccounts.GetPrefix(host.Cluster.Name),
+            path
+        );
         var members = reading is NodeRecordReading.Found found ? found.Record.KnownMembers : [];
         foreach (var member in members.Where(member => member.Name.Value != host.Name))
         {
@@ -91,7 +107,8 @@ internal sealed partial class HostRecovery(string[] lost, SetupPlan plan)
         }
     }
 
-    private static IEnumerable<string> GetOptions(string[] addresses) => addresses.Select(address => $"--lost={address}");
+    private static IEnumerable<string> GetOptions(string[] addresses) =>
+        addresses.Select(address => $"--lost={address}");
 
     [GeneratedRegex("--old-etcd ([0-9a-f]+)")]
     private static partial Regex OldEtcdOption();

@@ -27,10 +27,14 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
         }
 
         var isSelf = HostState.Find()?.Name == request.Name;
-        var host = isSelf ? HostState.Require(HostStage.Joining, HostStage.Removing, HostStage.Forgotten, HostStage.Removed) : HostState.Require();
+        var host = isSelf
+            ? HostState.Require(HostStage.Joining, HostStage.Removing, HostStage.Forgotten, HostStage.Removed)
+            : HostState.Require();
         if (isSelf == request.IsSwitchedOff || !(isSelf || host.HasData))
         {
-            throw new SetupException($"If {request.Name} is running, run this command there, without options. If it is lost, run it on another data member, with --switched-off.");
+            throw new SetupException(
+                $"If {request.Name} is running, run this command there, without options. If it is lost, run it on another data member, with --switched-off."
+            );
         }
 
         if (host.Stage == HostStage.Removed || !File.Exists(HostFiles.Authority))
@@ -77,10 +81,14 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
 
         CheckProtection(reading, removed);
         var member = reading.Roster.Find(removed.Address);
-        var removeMember = member is null ? null : new EtcdMembership(access.Etcd, reading.Roster, plan).PrepareRemoval(member);
+        var removeMember = member is null
+            ? null
+            : new EtcdMembership(access.Etcd, reading.Roster, plan).PrepareRemoval(member);
         if (request.EndsStrictMode && reading.IsStrict && host.HasData)
         {
-            plan.Add("Turn strict mode off.", () => AgentService.ControlAsync("edit-config", "--set", $"{ClusterReading.StrictKey}=null", "--force"));
+            plan.Add("Turn strict mode off.", () =>
+                AgentService.ControlAsync("edit-config", "--set", $"{ClusterReading.StrictKey}=null", "--force")
+            );
         }
 
         plan.Add(isSelf ? "Take this host out of service." : $"End the access of {removed.Name} to etcd.", () =>
@@ -109,7 +117,9 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
 
         if (await plan.RunAsync())
         {
-            var headline = isSelf ? DescribeErased(host) : $"{removed.Name} is removed. Its disk still holds the CA key, so run 'haagent rekey' if others may read it.";
+            var headline = isSelf
+                ? DescribeErased(host)
+                : $"{removed.Name} is removed. Its disk still holds the CA key, so run 'haagent rekey' if others may read it.";
             ClusterOutcome.Print(headline, host.Cluster, reading);
         }
     }
@@ -117,18 +127,24 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
     private static async Task RequireLostAsync(HostState host, ClusterReading reading, HostRecord removed)
     {
         int[] ports = [HostNetwork.ApiPort, HostNetwork.EtcdPeerPort, host.Cluster.Port];
-        var results = await Task.WhenAll(ports.Select(port => TcpProbe.ConnectAsync(removed.Address, port, ProbeTimeout, CancellationToken.None)));
+        var results = await Task.WhenAll(
+            ports.Select(port => TcpProbe.ConnectAsync(removed.Address, port, ProbeTimeout, CancellationToken.None))
+        );
 
         // The port of PostgreSQL alone may belong to the packaged server of a host that replaces the lost one.
         var isMember = reading.State.FindMember(new(removed.Name)) is not null;
         if (results[..(isMember ? 3 : 2)].IndexOf(SocketError.Success) is >= 0 and var index)
         {
-            throw new SetupException($"{removed.Name} responds on port {ports[index]}. Run 'haagent remove-host {removed.Name}' there, or switch it off.");
+            throw new SetupException(
+                $"{removed.Name} responds on port {ports[index]}. Run 'haagent remove-host {removed.Name}' there, or switch it off."
+            );
         }
 
         if (reading.Primary.IsNone || reading.Primary.Value == removed.Name)
         {
-            throw new SetupException($"No other member has taken over from {removed.Name} yet. Wait for the failover, or run 'haagentctl why'.");
+            throw new SetupException(
+                $"No other member has taken over from {removed.Name} yet. Wait for the failover, or run 'haagentctl why'."
+            );
         }
     }
 
@@ -138,7 +154,9 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
         var copies = reading.Copies.Count(name => name != removed.Name);
         if (removed.HasData && reading.DataHosts.Length == 1)
         {
-            throw new SetupException($"{removed.Name} is the last data member. To run its server without a cluster, remove the other hosts, and run 'haagent leave'.");
+            throw new SetupException(
+                $"{removed.Name} is the last data member. To run its server without a cluster, remove the other hosts, and run 'haagent leave'."
+            );
         }
 
         if (copies == 0 || reading.Primary.IsNone)
@@ -150,7 +168,9 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
         var staysStrict = reading.IsStrict && !request.EndsStrictMode;
         if (removed.HasData && staysStrict && copies == 1)
         {
-            throw new SetupException("No standby would be left, so strict mode would block all commits. Join a host first, or add --no-strict.");
+            throw new SetupException(
+                "No standby would be left, so strict mode would block all commits. Join a host first, or add --no-strict."
+            );
         }
 
         if (reading.IsStrict && request.EndsStrictMode)
@@ -160,7 +180,9 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
 
         if (removed.HasData && staysStrict && copies == 2)
         {
-            plan.Warn("Two data members remain in strict mode: writes stop while either is down. --no-strict turns it off.");
+            plan.Warn(
+                "Two data members remain in strict mode: writes stop while either is down. --no-strict turns it off."
+            );
         }
         else if (removed.HasData && copies == 1)
         {
@@ -195,7 +217,10 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
 
     private static Task WaitForOperationAsync(ClusterAccess access) =>
         Waiting.UntilAsync(
-            async () => (await access.ReadStateAsync()).Operations.Last is { IsOpen: true } ? "An operation is in progress." : null,
+            async () =>
+                (await access.ReadStateAsync()).Operations.Last is { IsOpen: true }
+                    ? "An operation is in progress."
+                    : null,
             ExpiryTimeout
         );
 
@@ -203,7 +228,10 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
     {
         var name = new NodeName(removed.Name);
         await Waiting.UntilAsync(
-            async () => (await access.ReadStateAsync()).FindMember(name) is null ? null : $"{name} is still listed as a member.",
+            async () =>
+                (await access.ReadStateAsync()).FindMember(name) is null
+                    ? null
+                    : $"{name} is still listed as a member.",
             ExpiryTimeout
         );
         await AgentService.ForgetAsync(removed.Name);
@@ -214,7 +242,10 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
     {
         if (File.Exists(HostFiles.Configuration))
         {
-            await EtcdHostsFile.WriteAsync(host, (await access.Etcd.SurveyAsync()).Members.Select(peer => peer.ClientUrl));
+            await EtcdHostsFile.WriteAsync(
+                host,
+                (await access.Etcd.SurveyAsync()).Members.Select(peer => peer.ClientUrl)
+            );
             await AgentService.AnnounceEtcdChangeAsync(host.Cluster.Name);
         }
 

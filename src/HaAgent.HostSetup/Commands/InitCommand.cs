@@ -20,27 +20,48 @@ internal sealed record InitRequest(string Cluster, string? Name, string? Address
 /// <summary><c>haagent init</c>: creates a cluster of one host, with a new server or an existing one.</summary>
 internal sealed partial class InitCommand(InitRequest request, SetupPlan plan)
 {
-    private static readonly string[] ReservedNames = ["postgres", "replicator", "rewinder", "operator", "public", "none", "template0", "template1"];
+    private static readonly string[] ReservedNames =
+    [
+        "postgres",
+        "replicator",
+        "rewinder",
+        "operator",
+        "public",
+        "none",
+        "template0",
+        "template1",
+    ];
 
     public async Task RunAsync()
     {
         Validate();
         await HostShell.WaitForHandoverAsync();
         var saved = HostState.Find();
-        if (saved is not null && (saved.Stage is not (HostStage.Creating or HostStage.Reverting or HostStage.Member) || !IsSameRequest(saved)))
+        if (
+            saved is not null
+            && (
+                saved.Stage is not (HostStage.Creating or HostStage.Reverting or HostStage.Member)
+                || !IsSameRequest(saved)
+            )
+        )
         {
             throw saved.RefuseOther();
         }
 
         if (saved is { Stage: HostStage.Reverting })
         {
-            plan.Add("Put the server back as it was before the failed adoption.", new ServerAdoption(saved).RevertAsync);
+            plan.Add(
+                "Put the server back as it was before the failed adoption.",
+                new ServerAdoption(saved).RevertAsync
+            );
             await plan.RunAsync();
             throw new SetupException("The previous adoption has failed. Run the command again for another attempt.");
         }
 
         var host = saved ?? (request.Adopts ? await ServerAdoption.ChooseAsync(request, plan) : await ChooseNewAsync());
-        var authority = File.Exists(HostFiles.Authority) ? ClusterAuthority.Load() : ClusterAuthority.Create(request.Cluster, DateTimeOffset.UtcNow);
+        var authority = File.Exists(HostFiles.Authority)
+            ? ClusterAuthority.Load()
+            : ClusterAuthority.Create(request.Cluster, DateTimeOffset.UtcNow);
         await using var access = new ClusterAccess(host, authority, EtcdHostsFile.Read(host));
         if (host.Stage == HostStage.Creating)
         {
@@ -60,12 +81,16 @@ internal sealed partial class InitCommand(InitRequest request, SetupPlan plan)
     {
         if (!ValidCluster().IsMatch(request.Cluster))
         {
-            throw new SetupException($"'{request.Cluster}' cannot name a cluster. Use up to 40 ASCII letters, digits, '-' and '_', and begin with a letter.");
+            throw new SetupException(
+                $"'{request.Cluster}' cannot name a cluster. Use up to 40 ASCII letters, digits, '-' and '_', and begin with a letter."
+            );
         }
 
         if (request.Database is { } name && (!ValidDatabase().IsMatch(name) || ReservedNames.Contains(name)))
         {
-            throw new SetupException($"'{name}' cannot name the database and its user. Use lower-case ASCII letters, digits and '_', and no reserved name.");
+            throw new SetupException(
+                $"'{name}' cannot name the database and its user. Use lower-case ASCII letters, digits and '_', and no reserved name."
+            );
         }
     }
 
@@ -79,17 +104,32 @@ internal sealed partial class InitCommand(InitRequest request, SetupPlan plan)
 
     private async Task<HostState> ChooseNewAsync()
     {
-        var cluster = new ClusterProfile(request.Cluster, HostNetwork.PostgresPort, request.Database ?? "app", ListensEverywhere: true, CertificateNames: []);
-        var host = HostState.Create(request.Name, HostNetwork.ChooseAddress(request.Address), cluster, HostStage.Creating);
+        var cluster = new ClusterProfile(
+            request.Cluster,
+            HostNetwork.PostgresPort,
+            request.Database ?? "app",
+            ListensEverywhere: true,
+            CertificateNames: []
+        );
+        var host = HostState.Create(
+            request.Name,
+            HostNetwork.ChooseAddress(request.Address),
+            cluster,
+            HostStage.Creating
+        );
         await NewHostChecks.RequireUnusedAsync(host);
         if (MemberData.Exists(host.DataDirectory))
         {
-            throw new SetupException($"{host.DataDirectory} holds data. Choose another name, or move {Path.GetDirectoryName(host.DataDirectory)} away.");
+            throw new SetupException(
+                $"{host.DataDirectory} holds data. Choose another name, or move {Path.GetDirectoryName(host.DataDirectory)} away."
+            );
         }
 
         const string Remedy = "To make it the cluster's first member, add --adopt.";
         var hasRunningServer = await DistributionServers.PlanReplacementAsync(plan, cluster.Port, Remedy);
-        Array.ForEach(NewHostChecks.GetPorts(host, hasRunningServer), port => HostNetwork.Listen(host.Address, port).Dispose());
+        Array.ForEach(NewHostChecks.GetPorts(host, hasRunningServer), port =>
+            HostNetwork.Listen(host.Address, port).Dispose()
+        );
         return host;
     }
 
@@ -109,12 +149,15 @@ internal sealed partial class InitCommand(InitRequest request, SetupPlan plan)
         }
 
         var version = PostgresPrograms.FindNewest();
-        plan.Add($"Start the agent, which creates a server with PostgreSQL {version} in {host.DataDirectory}.", async () =>
-        {
-            await AgentService.ConfigureAsync(host, () => Task.FromResult(AgentFile.CreateFirst(host, version)));
-            await AgentService.StartAsync();
-            await ClusterOutcome.WaitForPrimaryAsync(access);
-        });
+        plan.Add(
+            $"Start the agent, which creates a server with PostgreSQL {version} in {host.DataDirectory}.",
+            async () =>
+            {
+                await AgentService.ConfigureAsync(host, () => Task.FromResult(AgentFile.CreateFirst(host, version)));
+                await AgentService.StartAsync();
+                await ClusterOutcome.WaitForPrimaryAsync(access);
+            }
+        );
         plan.Add($"Create the database and the user {database}, and test their login.", async () =>
         {
             await ClusterLogins.CreateApplicationAsync(host.Cluster, database);
@@ -134,9 +177,15 @@ internal sealed partial class InitCommand(InitRequest request, SetupPlan plan)
         {
             return await plan.RunAsync();
         }
-        catch (Exception e) when (SetupException.IsExpected(e) && plan.HasBegun && host is { Stage: HostStage.Creating, Cluster.IsAdopted: true })
+        catch (Exception e)
+            when (SetupException.IsExpected(e)
+                && plan.HasBegun
+                && host is { Stage: HostStage.Creating, Cluster.IsAdopted: true }
+            )
         {
-            await Console.Error.WriteLineAsync($"{e.Message}\nThe adoption has failed, so the server is being put back.");
+            await Console.Error.WriteLineAsync(
+                $"{e.Message}\nThe adoption has failed, so the server is being put back."
+            );
             await new ServerAdoption(host).RevertAsync();
             throw new SetupException($"The adoption has failed. {host.Server?.Unit} runs the server as before.");
         }

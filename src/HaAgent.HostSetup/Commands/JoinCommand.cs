@@ -33,11 +33,18 @@ internal sealed class JoinCommand(JoinRequest request, SetupPlan plan)
         }
         else if (isResumable && !request.SetsDataAside)
         {
-            throw new SetupException($"{saved!.RefuseOther().Message} If it has returned after a removal or a recovery, add --set-data-aside.");
+            throw new SetupException(
+                $"{saved!.RefuseOther().Message} If it has returned after a removal or a recovery, add --set-data-aside."
+            );
         }
         else
         {
-            await JoinAsync(token, saved is null or { Stage: HostStage.Joining } || request.SetsDataAside ? saved : throw saved.RefuseOther());
+            await JoinAsync(
+                token,
+                saved is null or { Stage: HostStage.Joining } || request.SetsDataAside
+                    ? saved
+                    : throw saved.RefuseOther()
+            );
         }
     }
 
@@ -61,7 +68,9 @@ internal sealed class JoinCommand(JoinRequest request, SetupPlan plan)
         var (offer, address) = await client.ReadOfferAsync();
         if (!HostNetwork.IsLocal(address))
         {
-            throw new SetupException($"{token.Address} sees this host as {address}. The hosts must reach each other without address translation.");
+            throw new SetupException(
+                $"{token.Address} sees this host as {address}. The hosts must reach each other without address translation."
+            );
         }
 
         var host = HostState.Create(request.Name, address, offer.Cluster, HostStage.Joining) with
@@ -74,7 +83,10 @@ internal sealed class JoinCommand(JoinRequest request, SetupPlan plan)
         await CheckHostAsync(host, earlier, offer, client);
         if (plan.IsDryRun)
         {
-            plan.Add($"Use up the token, check the hosts of {offer.Cluster.Name}, and join it as {host.Name} ({address}).", () => Task.CompletedTask);
+            plan.Add(
+                $"Use up the token, check the hosts of {offer.Cluster.Name}, and join it as {host.Name} ({address}).",
+                () => Task.CompletedTask
+            );
             await plan.RunAsync();
             return;
         }
@@ -84,7 +96,9 @@ internal sealed class JoinCommand(JoinRequest request, SetupPlan plan)
         var reading = await access.BeginChangeAsync(plan);
         if (earlier is not null && reading.Includes(earlier))
         {
-            throw new SetupException($"This host is a member of {offer.Cluster.Name}. To replace its data, run 'haagentctl reinit'.");
+            throw new SetupException(
+                $"This host is a member of {offer.Cluster.Name}. To replace its data, run 'haagentctl reinit'."
+            );
         }
 
         RequireUnique(host, reading);
@@ -102,7 +116,12 @@ internal sealed class JoinCommand(JoinRequest request, SetupPlan plan)
     }
 
     /// <summary>Makes the checks that do not use up the token, and plans the removal of what is in the way.</summary>
-    private async Task CheckHostAsync(HostState host, HostState? earlier, InvitationOffer offer, InvitationClient client)
+    private async Task CheckHostAsync(
+        HostState host,
+        HostState? earlier,
+        InvitationOffer offer,
+        InvitationClient client
+    )
     {
         if (earlier is null)
         {
@@ -110,7 +129,9 @@ internal sealed class JoinCommand(JoinRequest request, SetupPlan plan)
         }
         else if (File.Exists(HostFiles.Authority))
         {
-            plan.Warn($"The services of this host will be stopped, and its setup for {earlier.Cluster.Name} will be erased.");
+            plan.Warn(
+                $"The services of this host will be stopped, and its setup for {earlier.Cluster.Name} will be erased."
+            );
             plan.Add("Stop the services, and erase the earlier setup.", () => HostEraser.EraseAsync(earlier));
         }
 
@@ -128,7 +149,9 @@ internal sealed class JoinCommand(JoinRequest request, SetupPlan plan)
         {
             // The services of an earlier setup still have their ports.
             int[] ports = earlier is null ? NewHostChecks.GetPorts(host, hasRunningServer: false) : [];
-            var free = ports.Except(hasRunningServer && HostNetwork.IsListening(host.Address, host.Cluster.Port) ? [host.Cluster.Port] : []);
+            var free = ports.Except(
+                hasRunningServer && HostNetwork.IsListening(host.Address, host.Cluster.Port) ? [host.Cluster.Port] : []
+            );
             listeners.AddRange(free.Select(port => HostNetwork.Listen(host.Address, port)));
             await client.RequireReachableAsync(ports);
         }
@@ -147,11 +170,18 @@ internal sealed class JoinCommand(JoinRequest request, SetupPlan plan)
 
         if (!request.SetsDataAside)
         {
-            throw new SetupException($"{host.DataDirectory} holds data. To rename it, and copy the cluster's data, add --set-data-aside.");
+            throw new SetupException(
+                $"{host.DataDirectory} holds data. To rename it, and copy the cluster's data, add --set-data-aside."
+            );
         }
 
-        var suffix = Enumerable.Range(1, int.MaxValue).Select(number => $"before-join-{number}").First(name => !Path.Exists($"{host.DataDirectory}.{name}"));
-        plan.Warn($"The data will be kept in {host.DataDirectory}.{suffix}. It may have commits that the cluster lacks.");
+        var suffix = Enumerable
+            .Range(1, int.MaxValue)
+            .Select(number => $"before-join-{number}")
+            .First(name => !Path.Exists($"{host.DataDirectory}.{name}"));
+        plan.Warn(
+            $"The data will be kept in {host.DataDirectory}.{suffix}. It may have commits that the cluster lacks."
+        );
         plan.Add("Set the data aside.", () => MemberData.SetAsideAsync(host.DataDirectory, suffix));
     }
 
@@ -159,7 +189,9 @@ internal sealed class JoinCommand(JoinRequest request, SetupPlan plan)
     private static void RequireUnique(HostState host, ClusterReading reading)
     {
         var slot = new NodeName(host.Name).ToSlotName();
-        var rival = Array.Find(reading.Hosts, other => other.Id != host.Id && (other.Address == host.Address || new NodeName(other.Name).ToSlotName() == slot));
+        var rival = Array.Find(reading.Hosts, other =>
+            other.Id != host.Id && (other.Address == host.Address || new NodeName(other.Name).ToSlotName() == slot)
+        );
         if (rival is not null)
         {
             throw new SetupException(
@@ -170,7 +202,9 @@ internal sealed class JoinCommand(JoinRequest request, SetupPlan plan)
 
         if (!reading.Includes(host) && reading.State.Members.Any(member => member.Name.ToSlotName() == slot))
         {
-            throw new SetupException($"The cluster already has a member with the name {host.Name}. Give another --name.");
+            throw new SetupException(
+                $"The cluster already has a member with the name {host.Name}. Give another --name."
+            );
         }
     }
 }

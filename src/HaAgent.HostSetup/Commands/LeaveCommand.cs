@@ -1,8 +1,9 @@
+using System.Security.Cryptography.X509Certificates;
 using HaAgent.HostSetup.Certificates;
 using HaAgent.HostSetup.Clusters;
 using HaAgent.HostSetup.Local;
 using HaAgent.HostSetup.Servers;
-using HaAgent.Platform.Text;
+using HaAgent.Model.Values;
 using HaAgent.Postgres.Connections.Sql;
 
 namespace HaAgent.HostSetup.Commands;
@@ -16,24 +17,44 @@ internal sealed class LeaveCommand(SetupPlan plan)
     {
         await HostShell.WaitForHandoverAsync();
         var host = HostState.Require(HostStage.Leaving, HostStage.Left);
-        var server = host.Successor ?? await ChooseAsync(host);
+
+        // A host may have joined since an interrupted command, so check again for as long as the agent has the server.
+        var isHandedOver =
+            host.Successor is not null && !await HostShell.SucceedsAsync("systemctl", "is-enabled", AgentService.Unit);
+        await using var access = isHandedOver ? null : ClusterAccess.Open(host);
+        await (access is null ? Task.CompletedTask : RequireLastAsync(host, access));
+        var server = host.Successor ?? ChooseServer(host);
         var leaving = host with { Successor = server, Stage = HostStage.Leaving };
         if (host.Stage != HostStage.Left)
         {
-            plan.Warn($"The server restarts once, without HaAgent. {server.Unit} will run it, with its files in {server.ConfigDirectory}.");
+            plan.Warn(
+                $"The server restarts once, without HaAgent. {server.Unit} will run it, with its files in {server.ConfigDirectory}."
+            );
             plan.Add($"Hand the server to {server.Unit}.", () => HandOverAsync(leaving, server));
             plan.Add("Test a commit, and drop the cluster's roles.", () => VerifyAsync(leaving, server));
         }
 
-        string[] kept = [HostFiles.CaCertificate, HostFiles.MemberCertificate, ClusterPasswords.GetPath(host.Cluster.Database ?? "")];
-        plan.Add("Stop etcd, and erase the cluster's secrets.", () => HostEraser.EraseAsync(host, kept));
+        string[] kept =
+        [
+            HostFiles.CaCertificate,
+            HostFiles.MemberCertificate,
+            ClusterPasswords.GetPath(host.Cluster.Database ?? ""),
+        ];
+        plan.Add("Stop etcd, and erase the cluster's secrets.", async () =>
+        {
+            await (access?.EndChangeAsync() ?? default);
+            await HostEraser.EraseAsync(host, kept);
+        });
         if (await plan.RunAsync())
         {
-            using var certificate = System.Security.Cryptography.X509Certificates.X509Certificate2.CreateFromPemFile(HostFiles.MemberCertificate);
+            using var certificate = X509Certificate2.CreateFromPemFile(HostFiles.MemberCertificate);
             Console.WriteLine(
                 $"""
 
-                {server.Unit} now runs the server at {HostNetwork.Join(host.Address, host.Cluster.Port)}. Commits exist on this host only.
+                {server.Unit} now runs the server at {HostNetwork.Join(
+                    host.Address,
+                    host.Cluster.Port
+                )}. Commits exist on this host only.
                 Its certificate in {HostFiles.Tls} is valid until {certificate.NotAfter:yyyy-MM-dd}. Move it before you purge that directory.
                 """
             );
@@ -41,22 +62,28 @@ internal sealed class LeaveCommand(SetupPlan plan)
     }
 
     /// <exception cref="SetupException">Other hosts remain, or this one is not the primary.</exception>
-    private async Task<DistributionServer> ChooseAsync(HostState host)
+    private async Task RequireLastAsync(HostState host, ClusterAccess access)
     {
-        await using var access = ClusterAccess.Open(host);
         var reading = await access.BeginChangeAsync(plan);
         reading.RequireIncluded(host);
-        var others = reading.Hosts.Select(record => record.Name).Union(reading.State.Members.Select(member => member.Name.Value));
+        var others = reading
+            .Hosts.Select(record => record.Name)
+            .Union(reading.State.Members.Select(member => member.Name.Value));
         if (string.Join(" and ", others.Where(name => name != host.Name)) is { Length: > 0 } names)
         {
-            throw new SetupException($"The cluster also has {names}. Remove each other host with 'haagent remove-host' first.");
+            throw new SetupException(
+                $"The cluster also has {names}. Remove each other host with 'haagent remove-host' first."
+            );
         }
 
         if (reading.Primary.Value != host.Name)
         {
             throw new SetupException($"{host.Name} is not running as the primary. Run 'haagentctl why'.");
         }
+    }
 
+    private static DistributionServer ChooseServer(HostState host)
+    {
         var version = MemberData.ReadVersion(host.DataDirectory);
         if (host.Server?.Version == version)
         {
@@ -66,7 +93,9 @@ internal sealed class LeaveCommand(SetupPlan plan)
         // Debian's unit takes a dash for a slash.
         var server = new DistributionServer(version, host.Cluster.Name.Replace('-', '_'), host.DataDirectory);
         return HostFiles.HasEntries(server.ConfigDirectory)
-            ? throw new SetupException($"{server.ConfigDirectory} belongs to another server. Rename it with 'pg_renamecluster'.")
+            ? throw new SetupException(
+                $"{server.ConfigDirectory} belongs to another server. Rename it with 'pg_renamecluster'."
+            )
             : server;
     }
 
@@ -82,8 +111,11 @@ internal sealed class LeaveCommand(SetupPlan plan)
         await SystemUser.AsPostgresAsync(() =>
         {
             HostFiles.CreateDirectory($"{target}/conf.d");
-            files["pg_ident.conf"] = LosslessText.ReadFile($"{source}/pg_ident.conf");
-            var rules = files["pg_hba.conf"] = ClusterLogins.RemoveRules(host.Cluster, LosslessText.ReadFile($"{source}/pg_hba.conf"));
+            files["pg_ident.conf"] = PlainSettings.ReadRules($"{source}/pg_ident.conf");
+            var rules = files["pg_hba.conf"] = ClusterLogins.RemoveRules(
+                host.Cluster,
+                PlainSettings.ReadRules($"{source}/pg_hba.conf")
+            );
             if (source != target || PlainSettings.IsManaged(source))
             {
                 files["postgresql.conf"] = PlainSettings.Compose(source, target, server, PlainSettings.NeedsCa(rules));
@@ -101,7 +133,6 @@ internal sealed class LeaveCommand(SetupPlan plan)
         await HostShell.RunToCompletionAsync([
             ["systemctl", "disable", "--now", AgentService.Unit],
             .. installs,
-
             // The agent fences a server by making it a standby. No other primary exists.
             ["rm", "-f", $"{target}/postgresql.base.conf", $"{host.DataDirectory}/standby.signal"],
             ["systemctl", "daemon-reload"],
@@ -117,10 +148,12 @@ internal sealed class LeaveCommand(SetupPlan plan)
         // The commit above waits for no standby, but those of the applications would.
         if (await shell.QueryAsync("SHOW synchronous_standby_names") is { Length: > 0 } names)
         {
-            throw new SetupException($"Commits wait for {names}. Run ALTER SYSTEM RESET synchronous_standby_names, and reload the server.");
+            throw new SetupException(
+                $"Commits wait for {names}. Run ALTER SYSTEM RESET synchronous_standby_names, and reload the server."
+            );
         }
 
-        var ownSlot = PostgresQueries.QuoteLiteral(new Model.Values.NodeName(host.Name).ToSlotName());
+        var ownSlot = PostgresQueries.QuoteLiteral(new NodeName(host.Name).ToSlotName());
         await shell.QueryAsync(
             $"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = {ownSlot} AND slot_type = 'physical' AND NOT active"
         );

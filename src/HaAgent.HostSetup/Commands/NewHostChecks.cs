@@ -12,13 +12,23 @@ internal static class NewHostChecks
     {
         if (DateTime.UtcNow.AddDays(1) < File.GetLastWriteTimeUtc("/usr/bin/haagent"))
         {
-            throw new SetupException($"The clock of this host says {DateTime.UtcNow:yyyy-MM-dd}, which is before haagent was built. Set it.");
+            throw new SetupException(
+                $"The clock of this host says {DateTime.UtcNow:yyyy-MM-dd}, which is before haagent was built. Set it."
+            );
         }
 
-        string[] files = [HostFiles.Configuration, HostFiles.Authority, HostFiles.EtcdCertificate, "/etc/haagent/haagent.env"];
+        string[] files =
+        [
+            HostFiles.Configuration,
+            HostFiles.Authority,
+            HostFiles.EtcdCertificate,
+            "/etc/haagent/haagent.env",
+        ];
         if (Array.Find(files, File.Exists) is { } file)
         {
-            throw new SetupException($"{file} belongs to another setup. If that is no longer used, move the file away.");
+            throw new SetupException(
+                $"{file} belongs to another setup. If that is no longer used, move the file away."
+            );
         }
 
         foreach (var unit in (string[])[AgentService.Unit, "patroni"])

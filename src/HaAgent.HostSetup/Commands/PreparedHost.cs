@@ -24,13 +24,22 @@ internal sealed class PreparedHost : IDisposable
     {
         var lines = File.ReadAllLines(EtcdService.SettingsFile);
         _plan = plan;
-        _self = new(Read("ETCD_NAME"), new(Read("ETCD_ADVERTISE_CLIENT_URLS")), new(Read("ETCD_INITIAL_ADVERTISE_PEER_URLS")));
-        var handler = ClusterTls.CreateHandler(File.ReadAllText(HostFiles.CaCertificate), File.ReadAllText(HostFiles.EtcdRootCertificate));
+        _self = new(
+            Read("ETCD_NAME"),
+            new(Read("ETCD_ADVERTISE_CLIENT_URLS")),
+            new(Read("ETCD_INITIAL_ADVERTISE_PEER_URLS"))
+        );
+        var handler = ClusterTls.CreateHandler(
+            File.ReadAllText(HostFiles.CaCertificate),
+            File.ReadAllText(HostFiles.EtcdRootCertificate)
+        );
         _etcd = new(handler, [.. members, _self.ClientUrl]);
         _accounts = new(_etcd, Read("ETCD_INITIAL_CLUSTER_TOKEN", TokenPrefix));
 
         string Read(string name, string prefix = "") =>
-            Array.FindLast(lines, line => line.StartsWith($"{name}={prefix}", StringComparison.Ordinal))?[$"{name}={prefix}".Length..]
+            Array
+                .FindLast(lines, line => line.StartsWith($"{name}={prefix}", StringComparison.Ordinal))
+                ?[$"{name}={prefix}".Length..]
             ?? throw new SetupException($"{EtcdService.SettingsFile} lacks {name}.");
     }
 

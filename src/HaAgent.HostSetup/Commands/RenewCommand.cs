@@ -1,3 +1,5 @@
+using System.Net;
+using System.Text;
 using HaAgent.HostSetup.Certificates;
 using HaAgent.HostSetup.Local;
 
@@ -9,8 +11,12 @@ internal static class RenewCommand
     /// <param name="names">Names or addresses to add to the server's certificate, now and at each renewal.</param>
     public static async Task RunAsync(string[] names, SetupPlan plan)
     {
-        var host = HostState.Read() ?? throw new SetupException("This host was not set up by 'haagent init' or 'haagent join'.");
-        if (Array.Find(names, name => Uri.CheckHostName(name) == UriHostNameType.Unknown || !System.Text.Ascii.IsValid(name)) is { } invalid)
+        var host = HostState.Read()
+            ?? throw new SetupException("This host was not set up by 'haagent init' or 'haagent join'.");
+        if (
+            Array.Find(names, name => Uri.CheckHostName(name) == UriHostNameType.Unknown || !Ascii.IsValid(name)) is
+            { } invalid
+        )
         {
             throw new SetupException($"'{invalid}' is neither an IP address nor a host name in ASCII.");
         }
@@ -19,13 +25,18 @@ internal static class RenewCommand
         var now = DateTimeOffset.UtcNow;
         if (!authority.IsValidAt(now))
         {
-            throw new SetupException($"The cluster's CA is not valid on {now:yyyy-MM-dd}. Check the clock of this host.");
+            throw new SetupException(
+                $"The cluster's CA is not valid on {now:yyyy-MM-dd}. Check the clock of this host."
+            );
         }
 
         if (names.Length > 0)
         {
-            var normalized = names.Select(name => System.Net.IPAddress.TryParse(name, out var address) ? $"{address}" : name);
-            host = host with { Cluster = host.Cluster with { CertificateNames = [.. host.Cluster.CertificateNames.Union(normalized)] } };
+            var normalized = names.Select(name => IPAddress.TryParse(name, out var address) ? $"{address}" : name);
+            host = host with
+            {
+                Cluster = host.Cluster with { CertificateNames = [.. host.Cluster.CertificateNames.Union(normalized)] },
+            };
             plan.AddAction("Record the names.", host.Save);
         }
 
@@ -35,12 +46,18 @@ internal static class RenewCommand
         due.ForEach(file => plan.Add($"Renew {file.Path}.", () => file.IssueAsync(authority, expiresAt)));
         if (await plan.RunAsync())
         {
-            Console.WriteLine(due.Count == 0 ? "No certificate is due." : $"The new certificates are valid until {expiresAt:yyyy-MM-dd}.");
+            Console.WriteLine(
+                due.Count == 0
+                    ? "No certificate is due."
+                    : $"The new certificates are valid until {expiresAt:yyyy-MM-dd}."
+            );
         }
 
         if (authority.ExpiresAt < now + ClusterAuthority.CertificateLifetime)
         {
-            throw new SetupException($"The cluster's CA expires on {authority.ExpiresAt:yyyy-MM-dd}. Replace it with 'haagent rekey'.");
+            throw new SetupException(
+                $"The cluster's CA expires on {authority.ExpiresAt:yyyy-MM-dd}. Replace it with 'haagent rekey'."
+            );
         }
     }
 }

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using HaAgent.HostSetup.Clusters;
 using HaAgent.HostSetup.Local;
 using HaAgent.HostSetup.Servers;
@@ -12,20 +13,29 @@ internal sealed class ServerAdoption(HostState host)
     private const string SavedDirectory = "/etc/haagent/before-adoption";
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(2);
 
-    private readonly DistributionServer _server = host.Server ?? throw new SetupException($"{HostFiles.State} names no server.");
+    private readonly DistributionServer _server = host.Server
+        ?? throw new SetupException($"{HostFiles.State} names no server.");
 
     private string HbaFile => $"{_server.ConfigDirectory}/pg_hba.conf";
 
     /// <summary>The files that the handover or the agent changes.</summary>
     private string[] ChangedFiles =>
-        [$"{_server.ConfigDirectory}/postgresql.conf", HbaFile, _server.StartFile, $"{_server.DataDirectory}/postgresql.auto.conf"];
+        [
+            $"{_server.ConfigDirectory}/postgresql.conf",
+            HbaFile,
+            _server.StartFile,
+            $"{_server.DataDirectory}/postgresql.auto.conf",
+        ];
 
     /// <summary>Finds the server, and checks that it can be adopted.</summary>
     /// <exception cref="SetupException">It cannot.</exception>
     public static async Task<HostState> ChooseAsync(InitRequest request, SetupPlan plan)
     {
         var running = (await DistributionServers.ListAsync()).FindAll(listed => listed.IsRunning);
-        if (running.FindAll(listed => request.Server is null || request.Server == $"{listed.Server}") is not [var (listedServer, port, _)])
+        if (
+            running.FindAll(listed => request.Server is null || request.Server == $"{listed.Server}")
+            is not [var (listedServer, port, _)]
+        )
         {
             throw new SetupException(
                 running.Count == 0
@@ -36,12 +46,31 @@ internal sealed class ServerAdoption(HostState host)
 
         var facts = await AdoptionFacts.ReadAsync(port);
         var server = listedServer with { DataDirectory = facts.DataDirectory };
-        var cluster = new ClusterProfile(request.Cluster, port, Database: null, facts.ListensEverywhere, CertificateNames: []);
-        var host = HostState.Create(request.Name, HostNetwork.ChooseAddress(request.Address), cluster, HostStage.Creating) with { Server = server };
-        await NewHostChecks.RequireUnusedAsync(host);
-        if (File.Exists($"{server.ConfigDirectory}/postgresql.base.conf") || File.Exists($"{server.DataDirectory}/patroni.dynamic.json"))
+        var cluster = new ClusterProfile(
+            request.Cluster,
+            port,
+            Database: null,
+            facts.ListensEverywhere,
+            CertificateNames: []
+        );
+        var host = HostState.Create(
+            request.Name,
+            HostNetwork.ChooseAddress(request.Address),
+            cluster,
+            HostStage.Creating
+        ) with
         {
-            throw new SetupException($"The server {server} has the files of Patroni or of another agent. Migrate that cluster instead.");
+            Server = server,
+        };
+        await NewHostChecks.RequireUnusedAsync(host);
+        if (
+            File.Exists($"{server.ConfigDirectory}/postgresql.base.conf")
+            || File.Exists($"{server.DataDirectory}/patroni.dynamic.json")
+        )
+        {
+            throw new SetupException(
+                $"The server {server} has the files of Patroni or of another agent. Migrate that cluster instead."
+            );
         }
 
         if (facts.FindRefusal(server, host.Address, request.MayReplaceCertificate) is { } refusal)
@@ -49,8 +78,12 @@ internal sealed class ServerAdoption(HostState host)
             throw new SetupException(refusal);
         }
 
-        Array.ForEach(NewHostChecks.GetPorts(host, hasRunningServer: true), free => HostNetwork.Listen(host.Address, free).Dispose());
-        plan.Warn($"Found PostgreSQL {server.Version} in {server.DataDirectory}. Its data, settings, slots and logins are kept.");
+        Array.ForEach(NewHostChecks.GetPorts(host, hasRunningServer: true), free =>
+            HostNetwork.Listen(host.Address, free).Dispose()
+        );
+        plan.Warn(
+            $"Found PostgreSQL {server.Version} in {server.DataDirectory}. Its data, settings, slots and logins are kept."
+        );
         plan.Warn(
             "Commits will wait for a standby once one has joined. The server restarts once, with the cluster's certificate"
                 + (facts.ListensOn(host.Address) ? "." : $", and then also listens on {host.Address}.")
@@ -60,11 +93,15 @@ internal sealed class ServerAdoption(HostState host)
 
     public async Task PlanAsync(SetupPlan plan, ClusterAccess access)
     {
-        // The handover enables the agent last, so after a boot the server can also be down with the files half changed.
-        var isHandedOver = await HostShell.SucceedsAsync("systemctl", "is-enabled", AgentService.Unit) && File.Exists(HostFiles.State);
-        if (!isHandedOver && !File.Exists(HostFiles.Configuration))
+        // The configuration is written after the preparation, and the handover ends by enabling the agent.
+        var isPrepared = File.Exists(HostFiles.Configuration);
+        var isHandedOver = isPrepared && await HostShell.SucceedsAsync("systemctl", "is-enabled", AgentService.Unit);
+        if (!isPrepared)
         {
-            plan.Add($"Save the server's files in {SavedDirectory}, and create the roles for replication.", PrepareAsync);
+            plan.Add(
+                $"Save the server's files in {SavedDirectory}, and create the roles for replication.",
+                PrepareAsync
+            );
         }
 
         plan.Add($"Hand the server from {_server.Unit} to the agent.", async () =>
@@ -99,6 +136,7 @@ internal sealed class ServerAdoption(HostState host)
 
     private async Task PrepareAsync()
     {
+        await AgentService.DisableAsync();
         Directory.CreateDirectory(SavedDirectory, HostFiles.Private | UnixFileMode.UserExecute);
         HostFiles.Delete(HostFiles.List(SavedDirectory));
         foreach (var path in ChangedFiles.Where(File.Exists))
@@ -109,8 +147,12 @@ internal sealed class ServerAdoption(HostState host)
         await ClusterLogins.CreateAsync(host.Cluster);
     }
 
-    private async Task<System.Text.Json.Nodes.JsonObject> ComposeAsync() =>
-        (await AdoptionFacts.ReadAsync(host.Cluster.Port)).AddTo(AgentFile.CreateFirst(host, _server.Version), host, _server);
+    private async Task<JsonObject> ComposeAsync() =>
+        (await AdoptionFacts.ReadAsync(host.Cluster.Port)).AddTo(
+            AgentFile.CreateFirst(host, _server.Version),
+            host,
+            _server
+        );
 
     /// <summary>The new rules are invalid without the cluster's CA, so they are installed only after the shutdown.</summary>
     private async Task HandOverAsync()
@@ -130,13 +172,24 @@ internal sealed class ServerAdoption(HostState host)
     {
         var saved = ChangedFiles
             .Where(path => File.Exists(GetSavedPath(path)))
-            .Select(path => (Path: path, Content: LosslessText.ReadFile(GetSavedPath(path)), Mode: File.GetUnixFileMode(GetSavedPath(path))))
+            .Select(path =>
+                (
+                    Path: path,
+                    Content: LosslessText.ReadFile(GetSavedPath(path)),
+                    Mode: File.GetUnixFileMode(GetSavedPath(path))
+                )
+            )
             .ToList();
         await SystemUser.AsPostgresAsync(() =>
         {
             saved.ForEach(file => AtomicFile.WriteIfDifferent(file.Path, file.Content, file.Mode));
-            HostFiles.Delete(ChangedFiles.Except(saved.Select(file => file.Path)).Where(path => path == _server.StartFile));
-            HostFiles.Delete($"{_server.ConfigDirectory}/postgresql.base.conf", $"{_server.DataDirectory}/standby.signal");
+            HostFiles.Delete(
+                ChangedFiles.Except(saved.Select(file => file.Path)).Where(path => path == _server.StartFile)
+            );
+            HostFiles.Delete(
+                $"{_server.ConfigDirectory}/postgresql.base.conf",
+                $"{_server.DataDirectory}/standby.signal"
+            );
         });
         await MemberData.DeleteAgentFilesAsync(_server.DataDirectory);
     }

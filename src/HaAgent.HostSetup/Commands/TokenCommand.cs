@@ -26,7 +26,9 @@ internal static class TokenCommand
         }
 
         var token = await CreateAsync(host, access);
-        await Console.Error.WriteLineAsync("Within one hour, run 'haagent join TOKEN' on the new host, with this token:");
+        await Console.Error.WriteLineAsync(
+            "Within one hour, run 'haagent join TOKEN' on the new host, with this token:"
+        );
         Console.WriteLine(token.Reveal());
     }
 
@@ -42,7 +44,9 @@ internal static class TokenCommand
     /// <summary>Prints command lines with a new token in each.</summary>
     public static async Task PrintAsync(HostState host, ClusterAccess access, string command, int count)
     {
-        Console.WriteLine($"Within one hour, run one of these on each {(command == "join" ? "further" : "other")} host:");
+        Console.WriteLine(
+            $"Within one hour, run one of these on each {(command == "join" ? "further" : "other")} host:"
+        );
         for (var index = 0; index < count; index++)
         {
             Console.WriteLine($"  haagent {command} {(await CreateAsync(host, access)).Reveal()}");

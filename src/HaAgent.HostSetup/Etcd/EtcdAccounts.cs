@@ -25,7 +25,9 @@ internal sealed class EtcdAccounts(EtcdAdmin etcd, string cluster)
             RangeEnd = EtcdAdmin.GetRangeEnd(GetPrefix(cluster)),
         };
         await CallAsync((auth, options) => auth.RoleAddAsync(new() { Name = AgentRole }, options));
-        await CallAsync((auth, options) => auth.RoleGrantPermissionAsync(new() { Name = AgentRole, Perm = permission }, options));
+        await CallAsync(
+            (auth, options) => auth.RoleGrantPermissionAsync(new() { Name = AgentRole, Perm = permission }, options)
+        );
         await CallAsync((auth, options) => auth.RoleAddAsync(new() { Name = Root }, options));
         await AddAsync(Root, Root);
     }
@@ -40,10 +42,23 @@ internal sealed class EtcdAccounts(EtcdAdmin etcd, string cluster)
 
     private async Task AddAsync(string user, string role)
     {
-        await CallAsync((auth, options) => auth.UserAddAsync(new() { Name = user, Options = new() { NoPassword = true } }, options));
+        await CallAsync(
+            (auth, options) =>
+                auth.UserAddAsync(
+                    new()
+                    {
+                        Name = user,
+                        Options = new() { NoPassword = true },
+                    },
+                    options
+                )
+        );
         await CallAsync((auth, options) => auth.UserGrantRoleAsync(new() { User = user, Role = role }, options));
     }
 
-    private Task<T?> CallAsync<T>(Func<Auth.AuthClient, CallOptions, AsyncUnaryCall<T>> call, string harmless = "already exists")
+    private Task<T?> CallAsync<T>(
+        Func<Auth.AuthClient, CallOptions, AsyncUnaryCall<T>> call,
+        string harmless = "already exists"
+    )
         where T : class => etcd.CallAsync((invoker, options) => call(new(invoker), options).ResponseAsync, harmless);
 }

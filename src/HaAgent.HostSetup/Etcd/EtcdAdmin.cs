@@ -33,7 +33,8 @@ internal sealed class EtcdAdmin(SocketsHttpHandler handler, IEnumerable<Uri> end
             {
                 return await CallOneAsync(candidates[0], call);
             }
-            catch (RpcException e) when (harmless is not null && e.Status.Detail.Contains(harmless, StringComparison.Ordinal))
+            catch (RpcException e)
+                when (harmless is not null && e.Status.Detail.Contains(harmless, StringComparison.Ordinal))
             {
                 return null;
             }
@@ -81,7 +82,9 @@ internal sealed class EtcdAdmin(SocketsHttpHandler handler, IEnumerable<Uri> end
     public Task DeleteAsync(string key)
     {
         var request = new DeleteRangeRequest { Key = ByteString.CopyFromUtf8(key) };
-        return CallAsync((invoker, options) => new KV.KVClient(invoker).DeleteRangeAsync(request, options).ResponseAsync);
+        return CallAsync(
+            (invoker, options) => new KV.KVClient(invoker).DeleteRangeAsync(request, options).ResponseAsync
+        );
     }
 
     /// <summary>Lists the members, and asks each one for its status. Later calls prefer the voters that are up.</summary>
@@ -89,8 +92,8 @@ internal sealed class EtcdAdmin(SocketsHttpHandler handler, IEnumerable<Uri> end
     {
         // Before etcd 3.5, the list is current only after a linearizable read.
         await ReadPrefixAsync("/haagent-hosts/lock/");
-        var list = await CallAsync((invoker, options) =>
-            new Cluster.ClusterClient(invoker).MemberListAsync(new(), options).ResponseAsync
+        var list = await CallAsync(
+            (invoker, options) => new Cluster.ClusterClient(invoker).MemberListAsync(new(), options).ResponseAsync
         );
         var roster = new EtcdRoster(await Task.WhenAll(list.Members.Select(DescribeAsync)));
         var best = roster.Members.OrderBy(peer => (!peer.IsUp, peer.IsLearner)).Select(peer => peer.ClientUrl);

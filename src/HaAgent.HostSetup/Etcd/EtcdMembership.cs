@@ -33,7 +33,9 @@ internal sealed class EtcdMembership(EtcdAdmin etcd, EtcdRoster roster, SetupPla
             roster.RequireCompatible(await EtcdService.ReadVersionAsync());
 
             // A member that has lost its data must not vote again under its old ID.
-            plan.Add(own is null ? "Stop the unused etcd." : "Remove this host from etcd, to add it again.", () => LeaveAsync(own));
+            plan.Add(own is null ? "Stop the unused etcd." : "Remove this host from etcd, to add it again.", () =>
+                LeaveAsync(own)
+            );
         }
 
         if (isAdded && others.Find(peer => peer.IsLearner) is { } second)
@@ -47,7 +49,9 @@ internal sealed class EtcdMembership(EtcdAdmin etcd, EtcdRoster roster, SetupPla
 
         if (isAdded || own!.IsLearner)
         {
-            plan.Add("Start etcd as a learner.", () => RemoveLearnerOnFailureAsync(self, () => StartLearnerAsync(self)));
+            plan.Add("Start etcd as a learner.", () =>
+                RemoveLearnerOnFailureAsync(self, () => StartLearnerAsync(self))
+            );
         }
         else if (!own.IsUp)
         {
@@ -56,7 +60,9 @@ internal sealed class EtcdMembership(EtcdAdmin etcd, EtcdRoster roster, SetupPla
 
         if (others.Count > 1 && (isAdded || own!.IsLearner))
         {
-            plan.Add("Make this host a voter of etcd.", () => RemoveLearnerOnFailureAsync(self, () => PromoteAsync(self.Address)));
+            plan.Add("Make this host a voter of etcd.", () =>
+                RemoveLearnerOnFailureAsync(self, () => PromoteAsync(self.Address))
+            );
         }
     }
 
@@ -118,7 +124,9 @@ internal sealed class EtcdMembership(EtcdAdmin etcd, EtcdRoster roster, SetupPla
         }
 
         var members = (await etcd.SurveyAsync()).Members;
-        EtcdService.SetPeers(members.Select(peer => (peer.Address == self.Address ? self.Name : $"{peer}", peer.PeerUrl)));
+        EtcdService.SetPeers(
+            members.Select(peer => (peer.Address == self.Address ? self.Name : $"{peer}", peer.PeerUrl))
+        );
         await self.StartAsync(etcd);
     }
 
@@ -137,7 +145,9 @@ internal sealed class EtcdMembership(EtcdAdmin etcd, EtcdRoster roster, SetupPla
                 await LeaveAsync(learner);
             }
 
-            throw current.Voters.Length == 2 ? new SetupException($"{e.Message}\n{DescribeTwoVoters(current.Voters)}") : e;
+            throw current.Voters.Length == 2
+                ? new SetupException($"{e.Message}\n{DescribeTwoVoters(current.Voters)}")
+                : e;
         }
     }
 
@@ -147,7 +157,8 @@ internal sealed class EtcdMembership(EtcdAdmin etcd, EtcdRoster roster, SetupPla
             async () =>
             {
                 var current = await etcd.SurveyAsync();
-                var member = current.Find(address) ?? throw new SetupException($"{address} has been removed from etcd.");
+                var member = current.Find(address)
+                    ?? throw new SetupException($"{address} has been removed from etcd.");
                 if (!member.IsLearner)
                 {
                     return null;

@@ -49,7 +49,9 @@ internal sealed record EtcdRoster(EtcdPeer[] Members)
     /// <exception cref="SetupException">They would have no quorum.</exception>
     public EtcdPeer[] GetVotersWithout(EtcdPeer removed)
     {
-        var remaining = Array.FindAll(Voters.Length == 1 && !removed.IsLearner ? Members : Voters, peer => peer.Id != removed.Id);
+        var remaining = Array.FindAll(Voters.Length == 1 && !removed.IsLearner ? Members : Voters, peer =>
+            peer.Id != removed.Id
+        );
         if (remaining.Count(peer => peer.IsUp) > remaining.Length / 2)
         {
             return remaining;

@@ -53,7 +53,9 @@ internal sealed partial record EtcdService(string Name, Uri ClientUrl, Uri PeerU
 
         if (await HostShell.IsActiveAsync("etcd") && await CountDefaultKeysAsync() is var count and not 0)
         {
-            throw new SetupException($"The running etcd {(count is null ? "cannot be examined" : "has keys")}. {Remedy}");
+            throw new SetupException(
+                $"The running etcd {(count is null ? "cannot be examined" : "has keys")}. {Remedy}"
+            );
         }
     }
 
@@ -90,7 +92,8 @@ internal sealed partial record EtcdService(string Name, Uri ClientUrl, Uri PeerU
     {
         await HostShell.SystemctlAsync("enable", "--now", "--no-block", "etcd");
         await Waiting.UntilAsync(
-            async () => await etcd.FindStatusAsync(ClientUrl) is { Leader: not 0 } ? null : $"etcd on {Name} is not ready.",
+            async () =>
+                await etcd.FindStatusAsync(ClientUrl) is { Leader: not 0 } ? null : $"etcd on {Name} is not ready.",
             StartTimeout,
             "etcd"
         );
@@ -143,10 +146,19 @@ internal sealed partial record EtcdService(string Name, Uri ClientUrl, Uri PeerU
     {
         var endpoint = new Uri($"http://localhost:{HostNetwork.EtcdPort}");
         using var etcd = new EtcdAdmin(new SocketsHttpHandler { UseProxy = false }, [endpoint]);
-        var all = new RangeRequest { Key = ByteString.CopyFrom(0), RangeEnd = ByteString.CopyFrom(0), CountOnly = true };
+        var all = new RangeRequest
+        {
+            Key = ByteString.CopyFrom(0),
+            RangeEnd = ByteString.CopyFrom(0),
+            CountOnly = true,
+        };
         try
         {
-            return (await etcd.CallOneAsync(endpoint, (invoker, options) => new KV.KVClient(invoker).RangeAsync(all, options).ResponseAsync)).Count;
+            return (
+                await etcd.CallOneAsync(endpoint, (invoker, options) =>
+                    new KV.KVClient(invoker).RangeAsync(all, options).ResponseAsync
+                )
+            ).Count;
         }
         catch (RpcException)
         {
@@ -156,69 +168,69 @@ internal sealed partial record EtcdService(string Name, Uri ClientUrl, Uri PeerU
 
     private string RenderSettings() =>
         $"""
-        ETCD_NAME={Name}
-        ETCD_DATA_DIR={DataDirectory}
-        ETCD_AUTO_COMPACTION_RETENTION=1h
-        # An election must fit into retry_timeout. The timeout must be at least ten round trips between the hosts.
-        ETCD_ELECTION_TIMEOUT=500
-        # Without this, a member of etcd 3.4 that was cut off causes another election when it returns.
-        ETCD_PRE_VOTE=true
-        # The gateway cannot authenticate users by their certificates.
-        ETCD_ENABLE_GRPC_GATEWAY=false
+            ETCD_NAME={Name}
+            ETCD_DATA_DIR={DataDirectory}
+            ETCD_AUTO_COMPACTION_RETENTION=1h
+            # An election must fit into retry_timeout. The timeout must be at least ten round trips between the hosts.
+            ETCD_ELECTION_TIMEOUT=500
+            # Without this, a member of etcd 3.4 that was cut off causes another election when it returns.
+            ETCD_PRE_VOTE=true
+            # The gateway cannot authenticate users by their certificates.
+            ETCD_ENABLE_GRPC_GATEWAY=false
 
-        ETCD_LISTEN_CLIENT_URLS=https://{ClientUrl.Authority}
-        ETCD_ADVERTISE_CLIENT_URLS=https://{ClientUrl.Authority}
-        ETCD_CERT_FILE={HostFiles.EtcdCertificate}
-        ETCD_KEY_FILE={HostFiles.EtcdCertificate}
-        ETCD_TRUSTED_CA_FILE={HostFiles.EtcdCaCertificate}
-        ETCD_CLIENT_CERT_AUTH=true
+            ETCD_LISTEN_CLIENT_URLS=https://{ClientUrl.Authority}
+            ETCD_ADVERTISE_CLIENT_URLS=https://{ClientUrl.Authority}
+            ETCD_CERT_FILE={HostFiles.EtcdCertificate}
+            ETCD_KEY_FILE={HostFiles.EtcdCertificate}
+            ETCD_TRUSTED_CA_FILE={HostFiles.EtcdCaCertificate}
+            ETCD_CLIENT_CERT_AUTH=true
 
-        ETCD_LISTEN_PEER_URLS=https://{PeerUrl.Authority}
-        ETCD_INITIAL_ADVERTISE_PEER_URLS=https://{PeerUrl.Authority}
-        ETCD_PEER_CERT_FILE={HostFiles.EtcdCertificate}
-        ETCD_PEER_KEY_FILE={HostFiles.EtcdCertificate}
-        ETCD_PEER_TRUSTED_CA_FILE={HostFiles.EtcdCaCertificate}
-        ETCD_PEER_CLIENT_CERT_AUTH=true
-        ETCD_PEER_CERT_ALLOWED_CN=etcd
+            ETCD_LISTEN_PEER_URLS=https://{PeerUrl.Authority}
+            ETCD_INITIAL_ADVERTISE_PEER_URLS=https://{PeerUrl.Authority}
+            ETCD_PEER_CERT_FILE={HostFiles.EtcdCertificate}
+            ETCD_PEER_KEY_FILE={HostFiles.EtcdCertificate}
+            ETCD_PEER_TRUSTED_CA_FILE={HostFiles.EtcdCaCertificate}
+            ETCD_PEER_CLIENT_CERT_AUTH=true
+            ETCD_PEER_CERT_ALLOWED_CN=etcd
 
-        """;
+            """;
 
     private static string DropIn =>
         $"""
-        [Unit]
-        ConditionPathExists={InitialFile}
-        Wants=network-online.target
-        After=network-online.target
-        StartLimitIntervalSec=0
+            [Unit]
+            ConditionPathExists={InitialFile}
+            Wants=network-online.target
+            After=network-online.target
+            StartLimitIntervalSec=0
 
-        [Service]
-        EnvironmentFile=
-        EnvironmentFile={SettingsFile}
-        EnvironmentFile={InitialFile}
-        ExecStart=
-        ExecStart={Program}
-        Restart=on-failure
-        RestartSec=2s
+            [Service]
+            EnvironmentFile=
+            EnvironmentFile={SettingsFile}
+            EnvironmentFile={InitialFile}
+            ExecStart=
+            ExecStart={Program}
+            Restart=on-failure
+            RestartSec=2s
 
-        NoNewPrivileges=yes
-        ProtectSystem=strict
-        ReadWritePaths=-/var/lib/etcd
-        ProtectHome=yes
-        PrivateTmp=yes
-        PrivateDevices=yes
-        ProtectControlGroups=yes
-        ProtectKernelModules=yes
-        ProtectKernelTunables=yes
-        LockPersonality=yes
-        RestrictNamespaces=yes
-        RestrictRealtime=yes
-        RestrictAddressFamilies=AF_UNIX AF_INET AF_INET6 AF_NETLINK
-        SystemCallArchitectures=native
-        SystemCallFilter=~@clock @cpu-emulation @debug @module @mount @obsolete @raw-io @reboot @swap
-        SystemCallErrorNumber=EPERM
-        CapabilityBoundingSet=
+            NoNewPrivileges=yes
+            ProtectSystem=strict
+            ReadWritePaths=-/var/lib/etcd
+            ProtectHome=yes
+            PrivateTmp=yes
+            PrivateDevices=yes
+            ProtectControlGroups=yes
+            ProtectKernelModules=yes
+            ProtectKernelTunables=yes
+            LockPersonality=yes
+            RestrictNamespaces=yes
+            RestrictRealtime=yes
+            RestrictAddressFamilies=AF_UNIX AF_INET AF_INET6 AF_NETLINK
+            SystemCallArchitectures=native
+            SystemCallFilter=~@clock @cpu-emulation @debug @module @mount @obsolete @raw-io @reboot @swap
+            SystemCallErrorNumber=EPERM
+            CapabilityBoundingSet=
 
-        """;
+            """;
 
     [GeneratedRegex(@"\d+\.\d+\.\d+")]
     private static partial Regex VersionNumber();

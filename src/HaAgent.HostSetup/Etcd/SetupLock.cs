@@ -40,19 +40,36 @@ internal sealed class SetupLock : IAsyncDisposable
         }
 
         var grant = new LeaseGrantRequest { TTL = TtlSeconds };
-        var lease = await etcd.CallAsync((invoker, options) => new Lease.LeaseClient(invoker).LeaseGrantAsync(grant, options).ResponseAsync);
+        var lease = await etcd.CallAsync(
+            (invoker, options) => new Lease.LeaseClient(invoker).LeaseGrantAsync(grant, options).ResponseAsync
+        );
         var key = ByteString.CopyFromUtf8(prefix + "holder");
-        var put = new PutRequest { Key = key, Value = ByteString.CopyFromUtf8(holder), Lease = lease.ID };
+        var put = new PutRequest
+        {
+            Key = key,
+            Value = ByteString.CopyFromUtf8(holder),
+            Lease = lease.ID,
+        };
         var request = new TxnRequest
         {
-            Compare = { new Compare { Key = key, Target = Compare.Types.CompareTarget.Mod, ModRevision = held?.ModRevision ?? 0 } },
+            Compare =
+            {
+                new Compare
+                {
+                    Key = key,
+                    Target = Compare.Types.CompareTarget.Mod,
+                    ModRevision = held?.ModRevision ?? 0,
+                },
+            },
             Success = { new RequestOp { RequestPut = put } },
         };
         await etcd.CallAsync((invoker, options) => new KV.KVClient(invoker).TxnAsync(request, options).ResponseAsync);
 
         // A repeated transaction fails although the first has succeeded, so read the result.
         held = (await etcd.ReadPrefixAsync(prefix)).Kvs.FirstOrDefault();
-        return held?.Lease == lease.ID ? new(etcd, lease.ID) : throw Refuse(held?.Value.ToStringUtf8() ?? "another host");
+        return held?.Lease == lease.ID
+            ? new(etcd, lease.ID)
+            : throw Refuse(held?.Value.ToStringUtf8() ?? "another host");
     }
 
     /// <summary>Releases the lock. If etcd is unavailable, the lock expires.</summary>
@@ -76,13 +93,15 @@ internal sealed class SetupLock : IAsyncDisposable
     {
         while (await _timer.WaitForNextTickAsync())
         {
-            await TryAsync(async (leases, options) =>
-            {
-                using var call = leases.LeaseKeepAlive(options);
-                await call.RequestStream.WriteAsync(new() { ID = _lease });
-                await call.ResponseStream.MoveNext();
-                return call;
-            });
+            await TryAsync(
+                async (leases, options) =>
+                {
+                    using var call = leases.LeaseKeepAlive(options);
+                    await call.RequestStream.WriteAsync(new() { ID = _lease });
+                    await call.ResponseStream.MoveNext();
+                    return call;
+                }
+            );
         }
     }
 

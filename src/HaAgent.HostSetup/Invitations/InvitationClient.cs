@@ -93,7 +93,9 @@ internal sealed class InvitationClient
         try
         {
             using var certificate = X509Certificate2.CreateFromPem(pem);
-            return ClusterAuthority.GetFingerprint(certificate) == fingerprint ? certificate.ExportCertificatePem() : null;
+            return ClusterAuthority.GetFingerprint(certificate) == fingerprint
+                ? certificate.ExportCertificatePem()
+                : null;
         }
         catch (CryptographicException)
         {
@@ -101,7 +103,8 @@ internal sealed class InvitationClient
         }
     }
 
-    private T Open<T>(InvitationPart part, JsonTypeInfo<T> type) => JsonSerializer.Deserialize(_token.Open(part.Box), type)!;
+    private T Open<T>(InvitationPart part, JsonTypeInfo<T> type) =>
+        JsonSerializer.Deserialize(_token.Open(part.Box), type)!;
 
     private Task<InvitationPart> FetchAsync(HttpMethod method, string parameters) =>
         SendAsync(
@@ -129,7 +132,8 @@ internal sealed class InvitationClient
             const string Remedy = "Run 'haagent token' on a data member for a new one.";
             return response.StatusCode switch
             {
-                HttpStatusCode.OK => JsonSerializer.Deserialize(await response.Content.ReadAsStringAsync(), type) ?? throw new JsonException(),
+                HttpStatusCode.OK => JsonSerializer.Deserialize(await response.Content.ReadAsStringAsync(), type)
+                    ?? throw new JsonException(),
                 HttpStatusCode.NotFound => throw new SetupException($"{InvitationEndpoints.UnknownToken}. {Remedy}"),
                 HttpStatusCode.Conflict => throw new SetupException($"The token has already been used. {Remedy}"),
                 var status => throw new SetupException($"The agent at {agent} has answered with status {(int)status}."),

@@ -16,7 +16,8 @@ namespace HaAgent.HostSetup.Invitations;
 /// <summary>Serves the invitations that <c>haagent token</c> has stored on this host.</summary>
 internal sealed class InvitationFeature : IAgentFeature
 {
-    public void AddServices(IServiceCollection services) => services.AddSingleton<IRestEndpoints, InvitationEndpoints>();
+    public void AddServices(IServiceCollection services) =>
+        services.AddSingleton<IRestEndpoints, InvitationEndpoints>();
 }
 
 /// <summary>Handles <c>/join</c>. The caller has no login yet, so the ID of an invitation authorizes it.</summary>
@@ -63,7 +64,10 @@ internal sealed class InvitationEndpoints(AgentOptions options) : IRestEndpoints
 
         var caller = $"{request.GetAddress()}";
         var closed = await FindClosedPortsAsync(caller, target.GetParameter("ports"), request.GetStoppingToken());
-        return HttpReply.Ok(new(isClaim ? invitation.Secrets : invitation.Offer, caller, closed), InvitationJson.Default.InvitationPart);
+        return HttpReply.Ok(
+            new(isClaim ? invitation.Secrets : invitation.Offer, caller, closed),
+            InvitationJson.Default.InvitationPart
+        );
     }
 
     /// <summary>Connects only to the caller's own address, and sends nothing.</summary>
@@ -75,7 +79,9 @@ internal sealed class InvitationEndpoints(AgentOptions options) : IRestEndpoints
             .Where(port => port > 0)
             .Take(MaxPorts)
             .ToList();
-        var results = await Task.WhenAll(ports.Select(port => TcpProbe.ConnectAsync(caller, port, ProbeTimeout, cancellation)));
+        var results = await Task.WhenAll(
+            ports.Select(port => TcpProbe.ConnectAsync(caller, port, ProbeTimeout, cancellation))
+        );
         return [.. ports.Where((_, index) => results[index] != SocketError.Success)];
     }
 }

@@ -23,9 +23,14 @@ internal sealed class InvitationStore(string runDirectory)
         Directory.CreateDirectory(_directory, HostFiles.Private | UnixFileMode.UserExecute);
         var isSameAuthority = FindAuthority() == authorityPem;
         var oldest = invitation.ExpiresAt - (2 * Lifetime);
-        HostFiles.Delete(HostFiles.List(_directory).Where(file => !isSameAuthority || File.GetLastWriteTimeUtc(file) < oldest));
+        HostFiles.Delete(
+            HostFiles.List(_directory).Where(file => !isSameAuthority || File.GetLastWriteTimeUtc(file) < oldest)
+        );
         AtomicFile.Write(AuthorityFile, authorityPem);
-        AtomicFile.Write(Path.Join(_directory, id), JsonSerializer.Serialize(invitation, InvitationJson.Default.Invitation));
+        AtomicFile.Write(
+            Path.Join(_directory, id),
+            JsonSerializer.Serialize(invitation, InvitationJson.Default.Invitation)
+        );
     }
 
     public void Clear() => HostFiles.Delete(HostFiles.List(_directory));

@@ -38,28 +38,45 @@ internal sealed class JoinToken
     public static JoinToken Parse(string text)
     {
         var start = text.IndexOf(Prefix, StringComparison.Ordinal);
-        var encoded = start < 0
-            ? throw new SetupException($"A token begins with '{Prefix}'. 'haagent token' on a data member prints one.")
-            : text[(start + Prefix.Length)..].Trim().TrimEnd('"', '\'');
+        var encoded =
+            start < 0
+                ? throw new SetupException(
+                    $"A token begins with '{Prefix}'. 'haagent token' on a data member prints one."
+                )
+                : text[(start + Prefix.Length)..].Trim().TrimEnd('"', '\'');
         var bytes = Base64Url.IsValid(encoded) ? Base64Url.DecodeFromChars(encoded) : [];
         const int AddressStart = SecretSize + FingerprintSize;
-        if (bytes.Length - AddressStart - ChecksumSize is not (4 or 16) || !bytes.SequenceEqual(AddChecksum(bytes[..^ChecksumSize])))
+        if (
+            bytes.Length - AddressStart - ChecksumSize is not (4 or 16)
+            || !bytes.SequenceEqual(AddChecksum(bytes[..^ChecksumSize]))
+        )
         {
             throw new SetupException("The token is incomplete or mistyped. Copy it again.");
         }
 
-        return new(bytes[..SecretSize], Convert.ToHexString(bytes[SecretSize..AddressStart]), new(bytes[AddressStart..^ChecksumSize]));
+        return new(
+            bytes[..SecretSize],
+            Convert.ToHexString(bytes[SecretSize..AddressStart]),
+            new(bytes[AddressStart..^ChecksumSize])
+        );
     }
 
     /// <summary>Returns the text of the token. This is not <c>ToString</c>, so that no message can contain it.</summary>
     public string Reveal() =>
-        Prefix + Base64Url.EncodeToString(AddChecksum([.. _secret, .. Convert.FromHexString(Fingerprint), .. Address.GetAddressBytes()]));
+        Prefix
+        + Base64Url.EncodeToString(
+            AddChecksum([.. _secret, .. Convert.FromHexString(Fingerprint), .. Address.GetAddressBytes()])
+        );
 
     /// <summary>Encrypts a text with AES-GCM.</summary>
     public byte[] Seal(string text)
     {
         var plain = Encoding.UTF8.GetBytes(text);
-        var (nonce, tag, cipher) = (RandomNumberGenerator.GetBytes(NonceSize), new byte[TagSize], new byte[plain.Length]);
+        var (nonce, tag, cipher) = (
+            RandomNumberGenerator.GetBytes(NonceSize),
+            new byte[TagSize],
+            new byte[plain.Length]
+        );
         using var aes = new AesGcm(Derive("key", 32), TagSize);
         aes.Encrypt(nonce, plain, cipher, tag);
         return [.. nonce, .. tag, .. cipher];

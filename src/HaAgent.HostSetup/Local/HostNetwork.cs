@@ -60,7 +60,9 @@ internal static class HostNetwork
         IPGlobalProperties
             .GetIPGlobalProperties()
             .GetActiveTcpListeners()
-            .Any(end => end.Port == port && (end.Address.ToString() is "0.0.0.0" or "::" || $"{end.Address}" == address));
+            .Any(end =>
+                end.Port == port && (end.Address.ToString() is "0.0.0.0" or "::" || $"{end.Address}" == address)
+            );
 
     private static List<IPAddress> ListAddresses() =>
         [

@@ -59,7 +59,17 @@ internal sealed partial record HostState(
             );
         }
 
-        return new(CurrentFormat, CreateId(), ReadMachineId(), name, address, cluster, stage, HasData: true, HasEtcd: true);
+        return new(
+            CurrentFormat,
+            CreateId(),
+            ReadMachineId(),
+            name,
+            address,
+            cluster,
+            stage,
+            HasData: true,
+            HasEtcd: true
+        );
     }
 
     public static string CreateId() => RandomNumberGenerator.GetHexString(16, lowercase: true);

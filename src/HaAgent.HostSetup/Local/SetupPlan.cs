@@ -17,8 +17,7 @@ internal sealed class SetupPlan(bool isDryRun, bool isConfirmed)
     public void Add(string description, Func<Task> run) => _steps.Add((description, run));
 
     /// <inheritdoc cref="Add(string, Func{Task})"/>
-    public void AddAction(string description, Action run) =>
-        Add(description, () =>
+    public void AddAction(string description, Action run) => Add(description, () =>
         {
             run();
             return Task.CompletedTask;

@@ -12,7 +12,10 @@ internal sealed record SystemUser(uint Id, uint Group)
     public static async Task<SystemUser> FindAsync(string name)
     {
         var fields = (await HostShell.RunAsync("getent", "passwd", name)).Split(':');
-        return new(uint.Parse(fields[2], CultureInfo.InvariantCulture), uint.Parse(fields[3], CultureInfo.InvariantCulture));
+        return new(
+            uint.Parse(fields[2], CultureInfo.InvariantCulture),
+            uint.Parse(fields[3], CultureInfo.InvariantCulture)
+        );
     }
 
     /// <summary>Accesses the directories of <c>postgres</c> with the permissions of that user.</summary>

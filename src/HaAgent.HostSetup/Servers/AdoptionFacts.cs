@@ -42,7 +42,9 @@ internal sealed partial class AdoptionFacts(JsonElement reading)
 
     public bool ListensEverywhere => ListenAddresses.Any(WildcardAddresses.Contains);
 
-    private string[] ListenAddresses => GetSetting("listen_addresses").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+    private string[] ListenAddresses =>
+        GetSetting("listen_addresses")
+            .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
     /// <exception cref="SetupException">The server cannot be queried.</exception>
     public static async Task<AdoptionFacts> ReadAsync(int port)
@@ -64,16 +66,33 @@ internal sealed partial class AdoptionFacts(JsonElement reading)
         var hasOwnCertificate = GetSetting("ssl") == "on" && certificate != "/etc/ssl/certs/ssl-cert-snakeoil.pem";
         string[] files = ["config_file", "hba_file", "ident_file"];
         string[] usualNames = ["postgresql.conf", "pg_hba.conf", "pg_ident.conf"];
-        var moved = files.Where((file, index) => GetSetting(file) != $"{server.ConfigDirectory}/{usualNames[index]}").FirstOrDefault();
+        var moved = files
+            .Where((file, index) => GetSetting(file) != $"{server.ConfigDirectory}/{usualNames[index]}")
+            .FirstOrDefault();
         (bool Applies, string Message)[] refusals =
         [
             (reading.GetProperty("is_standby").GetBoolean(), "is a standby. Adopt its primary."),
             (GetText("file_error") != "", $"might not start again. Correct {GetText("file_error")}."),
-            (moved is not null, $"has its {moved} outside of {server.ConfigDirectory}, where a replica would lack it. Move it there."),
-            (ReferenceToFile().IsMatch(GetText("rules")), "refers to other files in pg_hba.conf, which a replica would lack. Put their content into it."),
-            (GetSetting("synchronous_standby_names") != "", "has synchronous_standby_names, which the agent would replace. Reset it."),
-            (GetSetting("ssl_ca_file") != "", "has ssl_ca_file, which the cluster needs for its own CA. Reset it, or set up the cluster by hand."),
-            (GetText("altered") != "", $"would ignore the cluster's certificate. Run ALTER SYSTEM RESET {GetText("altered")}."),
+            (
+                moved is not null,
+                $"has its {moved} outside of {server.ConfigDirectory}, where a replica would lack it. Move it there."
+            ),
+            (
+                ReferenceToFile().IsMatch(GetText("rules")),
+                "refers to other files in pg_hba.conf, which a replica would lack. Put their content into it."
+            ),
+            (
+                GetSetting("synchronous_standby_names") != "",
+                "has synchronous_standby_names, which the agent would replace. Reset it."
+            ),
+            (
+                GetSetting("ssl_ca_file") != "",
+                "has ssl_ca_file, which the cluster needs for its own CA. Reset it, or set up the cluster by hand."
+            ),
+            (
+                GetText("altered") != "",
+                $"would ignore the cluster's certificate. Run ALTER SYSTEM RESET {GetText("altered")}."
+            ),
             (
                 hasOwnCertificate && !mayReplaceCertificate,
                 $"has the certificate {certificate}. Clients that verify it would reject the cluster's. To accept that, add --replace-certificate."
@@ -83,7 +102,10 @@ internal sealed partial class AdoptionFacts(JsonElement reading)
                 $"must listen on {address}, where line {GetText("trust_line")} of pg_hba.conf would admit clients without a password. Change it."
             ),
         ];
-        return refusals.Where(refusal => refusal.Applies).Select(refusal => $"The server {server} {refusal.Message}").FirstOrDefault();
+        return refusals
+            .Where(refusal => refusal.Applies)
+            .Select(refusal => $"The server {server} {refusal.Message}")
+            .FirstOrDefault();
     }
 
     /// <summary>Adds the server's layout, slots and included settings to the first member's configuration.</summary>

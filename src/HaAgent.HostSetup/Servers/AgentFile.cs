@@ -33,7 +33,11 @@ internal static class AgentFile
                 ["verify_client"] = "optional",
                 ["authentication"] = CreateLogin(ClusterPasswords.Operator),
             },
-            ["ctl"] = new JsonObject { ["cacert"] = HostFiles.CaCertificate, ["certfile"] = HostFiles.MemberCertificate },
+            ["ctl"] = new JsonObject
+            {
+                ["cacert"] = HostFiles.CaCertificate,
+                ["certfile"] = HostFiles.MemberCertificate,
+            },
             ["postgresql"] = CreateServerSection(host, version),
             ["watchdog"] = new JsonObject { ["mode"] = "off" },
 
@@ -70,7 +74,11 @@ internal static class AgentFile
         {
             server["parameters"] = new JsonObject { ["password_encryption"] = "scram-sha-256" };
             server["pg_hba"] = new JsonArray([.. ClusterLogins.GetRules(host.Cluster).Select(rule => (JsonNode)rule)]);
-            bootstrap["initdb"] = new JsonArray(new JsonObject { ["encoding"] = "UTF8" }, new JsonObject { ["locale"] = "C.UTF-8" }, "data-checksums");
+            bootstrap["initdb"] = new JsonArray(
+                new JsonObject { ["encoding"] = "UTF8" },
+                new JsonObject { ["locale"] = "C.UTF-8" },
+                "data-checksums"
+            );
         }
 
         var root = Create(host, version);
@@ -97,7 +105,9 @@ internal static class AgentFile
             ["basebackup"] = new JsonObject { ["checkpoint"] = "fast" },
             ["authentication"] = new JsonObject
             {
-                ["superuser"] = cluster.IsAdopted ? new JsonObject { ["username"] = "postgres" } : CreateServerLogin("postgres"),
+                ["superuser"] = cluster.IsAdopted
+                    ? new JsonObject { ["username"] = "postgres" }
+                    : CreateServerLogin("postgres"),
                 ["replication"] = CreateServerLogin(cluster.Replicator),
                 ["rewind"] = CreateServerLogin(cluster.Rewinder),
             },
@@ -112,7 +122,8 @@ internal static class AgentFile
         };
     }
 
-    private static JsonObject CreateLogin(string user) => new() { ["username"] = user, ["password_file"] = ClusterPasswords.GetPath(user) };
+    private static JsonObject CreateLogin(string user) =>
+        new() { ["username"] = user, ["password_file"] = ClusterPasswords.GetPath(user) };
 
     private static JsonObject CreateServerLogin(string user)
     {

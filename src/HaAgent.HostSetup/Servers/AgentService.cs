@@ -17,7 +17,15 @@ internal static class AgentService
         if (!File.Exists(HostFiles.Configuration))
         {
             var text = AgentFile.Render(await compose());
-            HostFiles.Write(HostFiles.Configuration, text, HostFiles.GroupReadable, postgres with { Id = SystemUser.Root.Id });
+            HostFiles.Write(
+                HostFiles.Configuration,
+                text,
+                HostFiles.GroupReadable,
+                postgres with
+                {
+                    Id = SystemUser.Root.Id,
+                }
+            );
         }
 
         // An unmounted volume must not look like an empty data directory.
@@ -25,10 +33,17 @@ internal static class AgentService
         HostFiles.Write(DropInFile, $"[Unit]\nRequiresMountsFor=\"{path}\"\n", HostFiles.Public);
         await HostShell.SystemctlAsync("daemon-reload");
         await SystemUser.AsPostgresAsync(() => HostFiles.CreateDirectory(Path.GetDirectoryName(host.DataDirectory)!));
-        var validation = HostShell.AsPostgres("/usr/bin/haagent", "--validate-config", "--ignore-listen-port", HostFiles.Configuration);
+        var validation = HostShell.AsPostgres(
+            "/usr/bin/haagent",
+            "--validate-config",
+            "--ignore-listen-port",
+            HostFiles.Configuration
+        );
         if (!await HostShell.IsActiveAsync(Unit) && await HostShell.TryAsync(validation) is { Succeeded: false } result)
         {
-            throw new SetupException($"The agent would not start with {HostFiles.Configuration}:\n{(result.Output + result.Error).Trim()}");
+            throw new SetupException(
+                $"The agent would not start with {HostFiles.Configuration}:\n{(result.Output + result.Error).Trim()}"
+            );
         }
     }
 
@@ -54,7 +69,9 @@ internal static class AgentService
         var result = await TryControlAsync(arguments);
         return result.Succeeded
             ? result.Output
-            : throw new SetupException($"'haagentctl {string.Join(' ', arguments)}' failed:\n{(result.Output + result.Error).Trim()}");
+            : throw new SetupException(
+                $"'haagentctl {string.Join(' ', arguments)}' failed:\n{(result.Output + result.Error).Trim()}"
+            );
     }
 
     public static Task<ProcessResult> TryControlAsync(params string[] arguments) =>
@@ -78,7 +95,9 @@ internal static class AgentService
     {
         if (await TryControlAsync("reload", cluster, "--force") is { Succeeded: false } result)
         {
-            Console.WriteLine($"      An agent was not reloaded, and may learn of the change later: {result.ErrorSummary}");
+            Console.WriteLine(
+                $"      An agent was not reloaded, and may learn of the change later: {result.ErrorSummary}"
+            );
         }
     }
 }

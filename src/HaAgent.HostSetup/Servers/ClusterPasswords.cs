@@ -24,7 +24,9 @@ internal static class ClusterPasswords
 
     /// <summary>Returns the passwords for another member. The operator may have deleted the application's.</summary>
     public static Dictionary<string, string> ReadAll(ClusterProfile cluster) =>
-        GetUsers(cluster).Where(user => user != cluster.Database || File.Exists(GetPath(user))).ToDictionary(user => user, Read);
+        GetUsers(cluster)
+            .Where(user => user != cluster.Database || File.Exists(GetPath(user)))
+            .ToDictionary(user => user, Read);
 
     public static async Task SaveAsync(Dictionary<string, string> passwords)
     {
@@ -41,7 +43,13 @@ internal static class ClusterPasswords
     {
         const int Iterations = 4096;
         var salt = RandomNumberGenerator.GetBytes(16);
-        var salted = Rfc2898DeriveBytes.Pbkdf2(Encoding.UTF8.GetBytes(password), salt, Iterations, HashAlgorithmName.SHA256, 32);
+        var salted = Rfc2898DeriveBytes.Pbkdf2(
+            Encoding.UTF8.GetBytes(password),
+            salt,
+            Iterations,
+            HashAlgorithmName.SHA256,
+            32
+        );
         var storedKey = Convert.ToBase64String(SHA256.HashData(HMACSHA256.HashData(salted, "Client Key"u8)));
         var serverKey = Convert.ToBase64String(HMACSHA256.HashData(salted, "Server Key"u8));
         return $"SCRAM-SHA-256${Iterations}:{Convert.ToBase64String(salt)}${storedKey}:{serverKey}";

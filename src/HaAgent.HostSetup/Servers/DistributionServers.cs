@@ -16,14 +16,25 @@ internal static class DistributionServers
     public static async Task<List<ListedServer>> ListAsync()
     {
         PostgresPrograms.FindNewest();
-        var lines = (await HostShell.RunAsync("pg_lsclusters", "--no-header")).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        var lines = (await HostShell.RunAsync("pg_lsclusters", "--no-header")).Split(
+            '\n',
+            StringSplitOptions.RemoveEmptyEntries
+        );
         return
         [
             .. from line in lines
             let fields = line.Split(' ', StringSplitOptions.RemoveEmptyEntries)
             where fields.Length >= 6 && fields[0].All(char.IsAsciiDigit) && fields[2].All(char.IsAsciiDigit)
-            let server = new DistributionServer(int.Parse(fields[0], CultureInfo.InvariantCulture), fields[1], fields[5])
-            select new ListedServer(server, int.Parse(fields[2], CultureInfo.InvariantCulture), fields[3].StartsWith("online", StringComparison.Ordinal)),
+            let server = new DistributionServer(
+                int.Parse(fields[0], CultureInfo.InvariantCulture),
+                fields[1],
+                fields[5]
+            )
+            select new ListedServer(
+                server,
+                int.Parse(fields[2], CultureInfo.InvariantCulture),
+                fields[3].StartsWith("online", StringComparison.Ordinal)
+            ),
         ];
     }
 
@@ -33,7 +44,9 @@ internal static class DistributionServers
     /// <exception cref="SetupException">A server may hold data.</exception>
     public static async Task<bool> PlanReplacementAsync(SetupPlan plan, int port, string? remedy)
     {
-        var rivals = (await ListAsync()).FindAll(listed => listed.Port == port && (listed.IsRunning || !IsDisabled(listed.Server)));
+        var rivals = (await ListAsync()).FindAll(listed =>
+            listed.Port == port && (listed.IsRunning || !IsDisabled(listed.Server))
+        );
         foreach (var (server, _, isRunning) in rivals)
         {
             var answer = isRunning ? (await SqlShell.Local(port).TryAsync(HasObjectsQuery)).Output : "";
@@ -61,9 +74,14 @@ internal static class DistributionServers
     public static async Task<string[][]> PrepareStopAsync(DistributionServer server) =>
         [
             ["systemctl", "disable", "--now", server.Unit],
-
             // A server that was started without systemd is still running. The status 2 means that none is.
-            ["sh", "-c", "pg_ctlcluster --skip-systemctl-redirect \"$0\" \"$1\" stop --mode fast || [ $? = 2 ]", $"{server.Version}", server.Name],
+            [
+                "sh",
+                "-c",
+                "pg_ctlcluster --skip-systemctl-redirect \"$0\" \"$1\" stop --mode fast || [ $? = 2 ]",
+                $"{server.Version}",
+                server.Name,
+            ],
             await StageAsync(server.StartFile, "disabled\n", HostFiles.Public),
             ["systemctl", "daemon-reload"],
         ];
@@ -77,7 +95,8 @@ internal static class DistributionServers
     }
 
     private static bool IsDisabled(DistributionServer server) =>
-        File.Exists(server.StartFile) && File.ReadLines(server.StartFile).Any(line => line.Trim() is "disabled" or "manual");
+        File.Exists(server.StartFile)
+        && File.ReadLines(server.StartFile).Any(line => line.Trim() is "disabled" or "manual");
 }
 
 /// <summary>A line of <c>pg_lsclusters</c>.</summary>

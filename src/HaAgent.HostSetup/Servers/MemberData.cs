@@ -15,7 +15,10 @@ internal static class MemberData
     /// <summary>Returns whether the directory has files, or the agent has a record of earlier ones.</summary>
     public static bool Exists(string directory) =>
         File.Exists(SidecarPaths.NextTo(directory, NodeRecordFormat.FileName))
-        || (Directory.Exists(directory) && Directory.EnumerateFileSystemEntries(directory).Any(entry => Path.GetFileName(entry) != "lost+found"));
+        || (
+            Directory.Exists(directory)
+            && Directory.EnumerateFileSystemEntries(directory).Any(entry => Path.GetFileName(entry) != "lost+found")
+        );
 
     /// <exception cref="SetupException">A server runs on the directory.</exception>
     public static async Task RequireStoppedAsync(string directory)
@@ -23,7 +26,9 @@ internal static class MemberData
         var program = $"{PostgresPrograms.GetDirectory(PostgresPrograms.FindNewest())}/pg_ctl";
         if ((await HostShell.TryAsync(HostShell.AsPostgres(program, "status", "-D", directory))).Succeeded)
         {
-            throw new SetupException($"PostgreSQL still runs in {directory}. Stop it with 'runuser -u postgres -- {program} stop -D {directory}'.");
+            throw new SetupException(
+                $"PostgreSQL still runs in {directory}. Stop it with 'runuser -u postgres -- {program} stop -D {directory}'."
+            );
         }
     }
 
@@ -36,7 +41,9 @@ internal static class MemberData
         {
             if (Directory.Exists(directory))
             {
-                var tablespaces = Directory.Exists($"{directory}/pg_tblspc") ? new DirectoryInfo($"{directory}/pg_tblspc").GetFileSystemInfos() : [];
+                var tablespaces = Directory.Exists($"{directory}/pg_tblspc")
+                    ? new DirectoryInfo($"{directory}/pg_tblspc").GetFileSystemInfos()
+                    : [];
                 Array.ForEach(tablespaces, link => MoveTablespace(link, suffix));
                 UnixFileSystem.Rename(directory, $"{directory}.{suffix}");
             }
@@ -54,12 +61,18 @@ internal static class MemberData
         {
             string[] copies = ["postgresql.conf", "postgresql.base.conf", "pg_hba.conf", "pg_ident.conf"];
             HostFiles.Delete(copies.Select(name => $"{directory}/{name}.backup"));
-            HostFiles.Delete($"{directory}/patroni.dynamic.json", SidecarPaths.NextTo(directory, NodeRecordFormat.FileName));
+            HostFiles.Delete(
+                $"{directory}/patroni.dynamic.json",
+                SidecarPaths.NextTo(directory, NodeRecordFormat.FileName)
+            );
         });
 
     private static string[] ListSidecars(string directory) =>
         Directory.Exists(Path.GetDirectoryName(directory))
-            ? Directory.GetFileSystemEntries(Path.GetDirectoryName(directory)!, SidecarPaths.NextTo(Path.GetFileName(directory), "*"))
+            ? Directory.GetFileSystemEntries(
+                Path.GetDirectoryName(directory)!,
+                SidecarPaths.NextTo(Path.GetFileName(directory), "*")
+            )
             : [];
 
     /// <summary>A base backup needs the same path, and needs it empty.</summary>

@@ -20,7 +20,12 @@ internal static partial class PlainSettings
     ];
 
     /// <summary>Returns whether the <c>postgresql.conf</c> in a directory is still the agent's.</summary>
-    public static bool IsManaged(string directory) => PostgresConfFile.IsGenerated(LosslessText.ReadFile($"{directory}/postgresql.conf"));
+    public static bool IsManaged(string directory) =>
+        PostgresConfFile.IsGenerated(LosslessText.ReadFile($"{directory}/postgresql.conf"));
+
+    /// <summary>Reads <c>pg_hba.conf</c> or <c>pg_ident.conf</c>, without the agent's warning against edits.</summary>
+    public static string ReadRules(string path) =>
+        LosslessText.ReadFile(path).Replace(PostgresConfFile.Header, "", StringComparison.Ordinal);
 
     /// <summary>Returns whether a <c>pg_hba.conf</c> checks client certificates.</summary>
     public static bool NeedsCa(string rules) => CertificateRule().IsMatch(rules);
@@ -45,7 +50,10 @@ internal static partial class PlainSettings
         values["external_pid_file"] = $"/var/run/postgresql/{server.Version}-{server.Name}.pid";
         var lines =
             from pair in values
-            where !Omitted.Contains(pair.Key) && !RecoveryParameters.Contains(pair.Key) && (keepsCa || pair.Key != "ssl_ca_file")
+            where
+                !Omitted.Contains(pair.Key)
+                && !RecoveryParameters.Contains(pair.Key)
+                && (keepsCa || pair.Key != "ssl_ca_file")
             where known.FindEffective(pair.Key)?.Value != pair.Value
             select $"{pair.Key} = {PostgresConfFile.Quote(pair.Value)}\n";
         return isContinued

@@ -13,7 +13,9 @@ internal static class PostgresPrograms
     /// <exception cref="SetupException">No server is installed.</exception>
     public static int FindNewest() =>
         (Directory.Exists(Root) ? Directory.GetDirectories(Root) : [])
-            .Select(path => int.TryParse(Path.GetFileName(path), CultureInfo.InvariantCulture, out var version) ? version : 0)
+            .Select(path =>
+                int.TryParse(Path.GetFileName(path), CultureInfo.InvariantCulture, out var version) ? version : 0
+            )
             .Where(IsInstalled)
             .Max(version => (int?)version)
         ?? throw new SetupException($"{Root} has no PostgreSQL server. Run 'apt-get install postgresql'.");
@@ -37,7 +39,9 @@ internal static class PostgresPrograms
         });
         if (string.Join(", ", missing) is { Length: > 0 } list)
         {
-            throw new SetupException($"The cluster preloads {list}, which this host lacks. Install it for PostgreSQL {version}.");
+            throw new SetupException(
+                $"The cluster preloads {list}, which this host lacks. Install it for PostgreSQL {version}."
+            );
         }
     }
 

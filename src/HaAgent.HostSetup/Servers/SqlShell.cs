@@ -10,10 +10,23 @@ internal sealed class SqlShell(Dictionary<string, string> variables)
 
     /// <summary>The superuser on this host. Its commits wait for no standby.</summary>
     public static SqlShell Local(int port) =>
-        new(new() { ["PGHOST"] = "/run/postgresql", ["PGPORT"] = $"{port}", ["PGUSER"] = "postgres", ["PGOPTIONS"] = $"{Options} -c synchronous_commit=local" });
+        new(
+            new()
+            {
+                ["PGHOST"] = "/run/postgresql",
+                ["PGPORT"] = $"{port}",
+                ["PGUSER"] = "postgres",
+                ["PGOPTIONS"] = $"{Options} -c synchronous_commit=local",
+            }
+        );
 
     /// <summary>A user of the cluster on the primary, with its password and verified TLS.</summary>
-    public static SqlShell Primary(IEnumerable<string> addresses, int port, string user, string database = "postgres") =>
+    public static SqlShell Primary(
+        IEnumerable<string> addresses,
+        int port,
+        string user,
+        string database = "postgres"
+    ) =>
         new(
             new()
             {
@@ -30,7 +43,8 @@ internal sealed class SqlShell(Dictionary<string, string> variables)
             }
         );
 
-    private static string Options => "-c search_path=pg_catalog -c statement_timeout=0 -c default_transaction_read_only=off";
+    private static string Options =>
+        "-c search_path=pg_catalog -c statement_timeout=0 -c default_transaction_read_only=off";
 
     /// <summary>The functions of <see cref="FindCommitProblemAsync"/>.</summary>
     public static string[] CommitFunctions => ["pg_catalog.lo_create(oid)", "pg_catalog.lo_unlink(oid)"];
@@ -51,14 +65,25 @@ internal sealed class SqlShell(Dictionary<string, string> variables)
     /// <returns>The rows, or else the reason why there are none.</returns>
     public async Task<(string Output, string? Problem)> TryAsync(string sql, TimeSpan? timeout = null)
     {
-        var environment = new Dictionary<string, string>(variables) { ["PGCONNECT_TIMEOUT"] = "3", ["PGCLIENTENCODING"] = "UTF8" };
+        var environment = new Dictionary<string, string>(variables)
+        {
+            ["PGCONNECT_TIMEOUT"] = "3",
+            ["PGCLIENTENCODING"] = "UTF8",
+        };
         environment.TryAdd("PGOPTIONS", Options);
         environment.TryAdd("PGDATABASE", "postgres");
 
         // Debian's wrapper would first read the configuration of a server that may not exist.
         var psql = $"{PostgresPrograms.GetDirectory(PostgresPrograms.FindNewest())}/psql";
         var command = HostShell.AsPostgres(psql, "-XAtqw", "--set=ON_ERROR_STOP=1", "--set=VERBOSITY=terse");
-        var result = await HostShell.TryAsync(command with { Input = sql, Environment = environment }, timeout ?? Timeout);
+        var result = await HostShell.TryAsync(
+            command with
+            {
+                Input = sql,
+                Environment = environment,
+            },
+            timeout ?? Timeout
+        );
         return (result.Output.Trim(), result.Succeeded ? null : result.Error.Trim());
     }
 }

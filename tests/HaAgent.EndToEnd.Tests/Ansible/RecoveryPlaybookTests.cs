@@ -43,7 +43,10 @@ public sealed class RecoveryPlaybookTests : IAsyncDisposable
         Print("the first write", clock);
 
         clock.Stop();
-        await _site.InterruptAsync(Recover, "Replace etcd, promote the member, and wait until it has committed a write");
+        await _site.InterruptAsync(
+            Recover,
+            "Replace etcd, promote the member, and wait until it has committed a write"
+        );
         await _site.RunAsync(Recover);
         await Task.WhenAll(returned.SwitchOnAsync(), replaced.SwitchOnAsync());
         await returned.WaitUntilAsync(

@@ -72,12 +72,25 @@ public sealed class AdoptedServerTests : IAsyncDisposable
         await AssertRefusesAsync("ssl_ca_file", "/etc/ssl/certs/ssl-cert-snakeoil.pem", "has ssl_ca_file");
         await AssertRefusesAsync("ssl", "on", "ALTER SYSTEM RESET ssl");
         await AssertRefusesAsync("synchronous_standby_names", "other", "has synchronous_standby_names");
-        var before = (await First.RunAsync(HashFiles), await First.QueryAsync(KeptState), await First.QueryAsync(Roles));
+        var before = (
+            await First.RunAsync(HashFiles),
+            await First.QueryAsync(KeptState),
+            await First.QueryAsync(Roles)
+        );
 
-        await First.RunAsync("mkdir /run/systemd/system/haagent.service.d; printf '[Service]\\nExecStartPre=false\\nRestartSec=5\\n' >$_/test.conf");
-        Assert.Contains("runs the server as before", await _site.RunAsync("db1", "! haagent init shop --adopt 2>&1"), StringComparison.Ordinal);
+        await First.RunAsync(
+            "mkdir /run/systemd/system/haagent.service.d; printf '[Service]\\nExecStartPre=false\\nRestartSec=5\\n' >$_/test.conf"
+        );
+        Assert.Contains(
+            "runs the server as before",
+            await _site.RunAsync("db1", "! haagent init shop --adopt 2>&1"),
+            StringComparison.Ordinal
+        );
         await clients.AssertNoLossAsync("fail to adopt");
-        Assert.Equal(before, (await First.RunAsync(HashFiles), await First.QueryAsync(KeptState), await First.QueryAsync(Roles)));
+        Assert.Equal(
+            before,
+            (await First.RunAsync(HashFiles), await First.QueryAsync(KeptState), await First.QueryAsync(Roles))
+        );
 
         await First.RunAsync("rm -r /run/systemd/system/haagent.service.d");
         await _site.RunWithKillsAsync("db1", "haagent init shop --adopt");
@@ -108,9 +121,15 @@ public sealed class AdoptedServerTests : IAsyncDisposable
             echo 'create_main_cluster = false' >>/etc/postgresql-common/createcluster.conf
             apt-get install --yes postgresql-17
             """;
-        await Task.WhenAll(First.RunAsync(InstallOld), _site["db2"].RunAsync(InstallOld), AnsibleSite.InstallAsync(_site["db3"], "postgresql"));
+        await Task.WhenAll(
+            First.RunAsync(InstallOld),
+            _site["db2"].RunAsync(InstallOld),
+            AnsibleSite.InstallAsync(_site["db3"], "postgresql")
+        );
         await First.RunAsync(CreateProductionServer);
-        await First.RunAsync("runuser -u postgres -- psql -c 'SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots'");
+        await First.RunAsync(
+            "runuser -u postgres -- psql -c 'SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots'"
+        );
         var clients = await _site.StartClientsAsync(Password);
         var tokens = SetupSite.ListTokens(await _site.RunAsync("db1", "haagent init shop --adopt"));
         await _site.RunAsync("db2", $"haagent join {tokens[0]}");
@@ -124,7 +143,10 @@ public sealed class AdoptedServerTests : IAsyncDisposable
         await _site.FollowAsync(Page, "Leave the cluster");
         await clients.AssertNoLossAsync("leave");
         await First.RunAsync("systemctl is-active postgresql@17-shop");
-        Assert.Equal("17MB|150", await First.QueryAsync("SELECT current_setting('work_mem'), current_setting('max_connections')"));
+        Assert.Equal(
+            "17MB|150",
+            await First.QueryAsync("SELECT current_setting('work_mem'), current_setting('max_connections')")
+        );
     }
 
     private async Task AssertRefusesAsync(string parameter, string value, string message)

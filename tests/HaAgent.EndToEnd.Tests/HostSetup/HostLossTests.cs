@@ -58,7 +58,9 @@ public sealed class HostLossTests : IAsyncDisposable
         }
 
         var leader = await _site.FindAsync("Leader", ctl: PatroniCtl);
-        await leader.RunAsync("runuser -u postgres -- psql -c \"CREATE ROLE app LOGIN PASSWORD 'three'\" -c 'CREATE DATABASE app OWNER app'");
+        await leader.RunAsync(
+            "runuser -u postgres -- psql -c \"CREATE ROLE app LOGIN PASSWORD 'three'\" -c 'CREATE DATABASE app OWNER app'"
+        );
         SetupSite.Print($"{await leader.RunAsync("patroni --version")}, ttl {ttl}");
         await LoseEachHostAsync(await _site.StartClientsAsync("three"), PatroniCtl);
     }
@@ -72,7 +74,9 @@ public sealed class HostLossTests : IAsyncDisposable
             await clients.AssertNoLossAsync($"lose {host.Name}, the {role}");
 
             // Wait until the cluster has noticed the loss, so that the return is seen as one.
-            await _site.Servers.First(other => other.IsOn).WaitUntilAsync($"{ctl} list >~/list; ! grep {host.Name} ~/list");
+            await _site
+                .Servers.First(other => other.IsOn)
+                .WaitUntilAsync($"{ctl} list >~/list; ! grep {host.Name} ~/list");
             await host.SwitchOnAsync();
             await _site.FindAsync("Leader", ctl: ctl);
             await clients.AssertNoLossAsync($"return {host.Name}");

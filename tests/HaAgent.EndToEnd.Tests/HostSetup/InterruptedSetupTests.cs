@@ -25,18 +25,30 @@ public sealed class InterruptedSetupTests : IAsyncDisposable
 
         var token = await _site.GetTokenAsync("db2");
         await AssertRefusesClusterAsync(token);
-        Assert.Contains("Any one host may fail", await _site.RunWithKillsAsync("db3", $"haagent join {token}"), StringComparison.Ordinal);
+        Assert.Contains(
+            "Any one host may fail",
+            await _site.RunWithKillsAsync("db3", $"haagent join {token}"),
+            StringComparison.Ordinal
+        );
         await clients.AssertNoFailuresAsync("join two hosts");
 
         await _site.AssertRefusedAsync("db1", "haagent leave", "also has db2 and db3");
         await _site.AssertRefusedAsync("db1", "haagent remove-host db2 --switched-off", "db2 responds");
         await _site.AssertDryRunAsync("db1", "haagent remove-host db1");
         await _site.RunWithKillsAsync("db1", "haagent remove-host db1");
-        await _site["db1"].RunAsync("test -e /var/lib/postgresql/shop/data/PG_VERSION; test -z \"$(find /etc/haagent/{tls,passwords} -type f)\"");
+        await _site["db1"]
+            .RunAsync(
+                "test -e /var/lib/postgresql/shop/data/PG_VERSION; test -z \"$(find /etc/haagent/{tls,passwords} -type f)\""
+            );
         await clients.AssertNoLossAsync("remove the primary");
 
-        var (leader, standby) = await _site["db2"].QueryAsync("SELECT pg_is_in_recovery()") == "f" ? ("db2", "db3") : ("db3", "db2");
-        Assert.Contains($"loss of {leader} needs a manual recovery", await _site.RunWithKillsAsync(standby, "haagent join"), StringComparison.Ordinal);
+        var (leader, standby) =
+            await _site["db2"].QueryAsync("SELECT pg_is_in_recovery()") == "f" ? ("db2", "db3") : ("db3", "db2");
+        Assert.Contains(
+            $"loss of {leader} needs a manual recovery",
+            await _site.RunWithKillsAsync(standby, "haagent join"),
+            StringComparison.Ordinal
+        );
         await _site.AssertRefusedAsync(leader, $"haagent remove-host {leader}", "--no-strict");
         await _site.RunWithKillsAsync(leader, $"haagent remove-host {leader} --no-strict");
         await clients.AssertNoLossAsync("remove the only voter");
@@ -65,7 +77,9 @@ public sealed class InterruptedSetupTests : IAsyncDisposable
         await db3.RunAsync("etcdctl del other; runuser -u postgres -- createdb precious");
         await _site.AssertRefusedAsync("db3", $"haagent join {token}", "holds data");
         await _site.AssertRefusedAsync("db3", "haagent init other", "--adopt");
-        await db3.RunAsync("runuser -u postgres -- dropdb precious; systemd-run --unit other python3 -m http.server 8008");
+        await db3.RunAsync(
+            "runuser -u postgres -- dropdb precious; systemd-run --unit other python3 -m http.server 8008"
+        );
         await db3.WaitUntilAsync("ss -ltn | grep :8008");
         await _site.AssertRefusedAsync("db3", $"haagent join {token}", "Port 8008");
         await db3.RunAsync("systemctl stop other; ip address add 10.0.1.3/24 dev eth0");
@@ -86,7 +100,8 @@ public sealed class InterruptedSetupTests : IAsyncDisposable
         await _site["db1"].RunAsync("haagentctl resume --wait");
 
         // A command holds the lock while it waits for its answer.
-        await _site["db2"].RunAsync("systemd-run --unit asking bash -c 'sleep 600 | haagent remove-host db2 >/root/question'");
+        await _site["db2"]
+            .RunAsync("systemd-run --unit asking bash -c 'sleep 600 | haagent remove-host db2 >/root/question'");
         await _site["db2"].WaitUntilAsync("grep Continue /root/question");
         await _site.AssertRefusedAsync("db3", $"haagent join {token}", "A command on db2");
         await _site["db2"].RunAsync("pkill -x sleep");

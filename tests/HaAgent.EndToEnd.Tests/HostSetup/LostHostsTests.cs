@@ -88,7 +88,9 @@ public sealed class LostHostsTests : IAsyncDisposable
         // The clients try db1 first, so they would lose their rows if it accepted any.
         await first.SwitchOnAsync();
         await first.WaitUntilAsync("haagentctl why | grep 'after a boot'");
-        await first.RunAsync("for second in {1..30}; do runuser -u postgres -- psql -XAtc 'SELECT pg_is_in_recovery()' | grep -x t; sleep 1; done");
+        await first.RunAsync(
+            "for second in {1..30}; do runuser -u postgres -- psql -XAtc 'SELECT pg_is_in_recovery()' | grep -x t; sleep 1; done"
+        );
         await first.RunAsync("rm /etc/systemd/system/etcd.service.d/cut.conf; ip route del blackhole 10.0.0.2");
         await first.WaitForLogAsync("(?i)abandoned|recovery has replaced");
         var token = await _site.GetTokenAsync("db2");
@@ -101,7 +103,10 @@ public sealed class LostHostsTests : IAsyncDisposable
         var survivor = await _site.FindAsync("Sync Standby");
         var others = _site.Servers.Where(host => host != survivor).ToList();
         await Task.WhenAll(others.Select(host => host.SwitchOffAsync()));
-        await _site.RunAsync(survivor.Name, $"haagent init --recover --lost {others[0].Address} --lost {others[1].Address}");
+        await _site.RunAsync(
+            survivor.Name,
+            $"haagent init --recover --lost {others[0].Address} --lost {others[1].Address}"
+        );
         await clients.AssertNoLossAsync("lose two of three hosts");
     }
 

@@ -60,22 +60,38 @@ public sealed class NewClusterTests : IAsyncDisposable
     private async Task AssertDefaultsAsync()
     {
         var settings = await _site.RunAsync("db3", "haagentctl show-config");
-        string[] expected = ["ttl: 10", "loop_wait: 2", "retry_timeout: 4", "failsafe_mode: true", "synchronous_mode: true", "synchronous_mode_strict: true", "use_pg_rewind: true"];
+        string[] expected =
+        [
+            "ttl: 10",
+            "loop_wait: 2",
+            "retry_timeout: 4",
+            "failsafe_mode: true",
+            "synchronous_mode: true",
+            "synchronous_mode_strict: true",
+            "use_pg_rewind: true",
+        ];
         Assert.All(expected, line => Assert.Contains(line, settings, StringComparison.Ordinal));
         Assert.Equal("on", await _site["db1"].QueryAsync("SHOW data_checksums"));
-        Assert.Equal("archive_off", await _site.RunAsync("db2", "(haagentctl doctor || true) | grep -oP '^(CRITICAL|WARNING|INFO) +\\K\\w+' | sort -u"));
+        Assert.Equal(
+            "archive_off",
+            await _site.RunAsync(
+                "db2",
+                "(haagentctl doctor || true) | grep -oP '^(CRITICAL|WARNING|INFO) +\\K\\w+' | sort -u"
+            )
+        );
 
         // Neither a password alone nor the certificate of an agent gives more than it should.
-        await _site["db2"].RunAsync(
-            """
-            ! PGPASSWORD=$(cat /etc/haagent/passwords/postgres) psql -w -c SELECT 'host=10.0.0.1 user=postgres' || exit 1
-            apt-get install --yes etcd-client
-            tls=/etc/haagent/tls
-            (etcdctl --endpoints https://10.0.0.1:2379 --cacert $tls/ca.crt --cert $tls/member.pem --key $tls/member.pem \
-              get --prefix /haagent-hosts/ 2>&1 || true) | grep 'permission denied'
-            ! runuser -u postgres -- cat $tls/ca.key
-            """
-        );
+        await _site["db2"]
+            .RunAsync(
+                """
+                ! PGPASSWORD=$(cat /etc/haagent/passwords/postgres) psql -w -c SELECT 'host=10.0.0.1 user=postgres' || exit 1
+                apt-get install --yes etcd-client
+                tls=/etc/haagent/tls
+                (etcdctl --endpoints https://10.0.0.1:2379 --cacert $tls/ca.crt --cert $tls/member.pem --key $tls/member.pem \
+                  get --prefix /haagent-hosts/ 2>&1 || true) | grep 'permission denied'
+                ! runuser -u postgres -- cat $tls/ca.key
+                """
+            );
     }
 
     private async Task AssertRestoresAsync(PsqlClients clients)

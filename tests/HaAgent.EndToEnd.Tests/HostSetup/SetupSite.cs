@@ -57,7 +57,11 @@ internal sealed class SetupSite : IAsyncDisposable
 
     /// <summary>Boots the hosts.</summary>
     /// <param name="packages">What to install on each server.</param>
-    public async Task StartAsync(string suite, int count, string packages = "./haagent_*.deb postgresql etcd-server etcd-client")
+    public async Task StartAsync(
+        string suite,
+        int count,
+        string packages = "./haagent_*.deb postgresql etcd-server etcd-client"
+    )
     {
         var shared = Directory.CreateDirectory(_directory.GetFilePath("shared")).FullName;
         var image = new HostImage(
@@ -116,7 +120,12 @@ internal sealed class SetupSite : IAsyncDisposable
         {
             foreach (var host in hosts)
             {
-                output = await RunAsync(host, script.Contains("TOKEN", StringComparison.Ordinal) ? script.Replace("TOKEN", tokens.Dequeue(), StringComparison.Ordinal) : script);
+                output = await RunAsync(
+                    host,
+                    script.Contains("TOKEN", StringComparison.Ordinal)
+                        ? script.Replace("TOKEN", tokens.Dequeue(), StringComparison.Ordinal)
+                        : script
+                );
                 ListTokens(output).ForEach(tokens.Enqueue);
             }
         }
@@ -124,7 +133,8 @@ internal sealed class SetupSite : IAsyncDisposable
         return output;
     }
 
-    public static List<string> ListTokens(string output) => [.. output.Split().Where(word => word.StartsWith("ha1-", StringComparison.Ordinal))];
+    public static List<string> ListTokens(string output) =>
+        [.. output.Split().Where(word => word.StartsWith("ha1-", StringComparison.Ordinal))];
 
     /// <summary>Runs a command to its end, but kills it once in each of its steps.</summary>
     public async Task<string> RunWithKillsAsync(string host, string command)
@@ -166,8 +176,13 @@ internal sealed class SetupSite : IAsyncDisposable
         }
 
         var hosts = string.Join(',', Servers.Select(host => host.Address));
-        const string Options = "connect_timeout=2&keepalives_idle=2&keepalives_interval=1&keepalives_count=3&tcp_user_timeout=5000";
-        var clients = new PsqlClients(Client, $"postgresql://app@{hosts}/app?target_session_attrs=read-write&{Options}{tls}", password);
+        const string Options =
+            "connect_timeout=2&keepalives_idle=2&keepalives_interval=1&keepalives_count=3&tcp_user_timeout=5000";
+        var clients = new PsqlClients(
+            Client,
+            $"postgresql://app@{hosts}/app?target_session_attrs=read-write&{Options}{tls}",
+            password
+        );
         await clients.StartAsync();
         return clients;
     }
