@@ -67,11 +67,7 @@ internal static class BuildCommandLine
                 "Lint the Ansible collection, and run its playbooks on new Debian hosts. Needs root.",
                 suites.AnsibleAsync
             ),
-            CreateFilteredVerb(
-                "test-setup",
-                "Run haagent init, join and the other commands for hosts on new Debian hosts. Needs root.",
-                suites.SetupAsync
-            ),
+            CreateFilteredVerb("test-setup", "Run haagent init and join on new hosts. Needs root.", suites.SetupAsync),
             CreateFilteredVerb(
                 "test-kubernetes",
                 "Test the Kubernetes backend and the Helm chart. Needs root and micromamba.",

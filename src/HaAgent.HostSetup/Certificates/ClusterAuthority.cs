@@ -131,7 +131,9 @@ internal sealed class ClusterAuthority
         return $"{ToPem([certificate, .. CrossCertificates])}{key.ExportPkcs8PrivateKeyPem()}\n";
     }
 
-    /// <summary>The validity begins with that of the CA, so that a clock that is ahead cannot cause an outage.</summary>
+    /// <summary>
+    /// The validity begins with that of the CA, so that a clock that is ahead cannot cause an outage.
+    /// </summary>
     private X509Certificate2 Sign(CertificateRequest request, DateTimeOffset expiresAt)
     {
         using var key = _own.GetECDsaPrivateKey()!;

@@ -25,7 +25,9 @@ internal static class HostCertificates
         await HostShell.SystemctlAsync("start", RenewalTimer);
     }
 
-    /// <summary>Returns the certificates that are missing, from another CA, or in the last third of their life.</summary>
+    /// <summary>
+    /// Returns the certificates that are missing, from another CA, or in the last third of their life.
+    /// </summary>
     public static List<CertificateFile> FindDue(HostState host, ClusterAuthority authority)
     {
         CertificateFile?[] files =

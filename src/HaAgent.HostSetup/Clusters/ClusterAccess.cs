@@ -30,10 +30,12 @@ internal sealed class ClusterAccess : IAsyncDisposable
     public EtcdAccounts Accounts => new(Etcd, _host.Cluster.Name);
 
     /// <summary>Connects with the files of this host.</summary>
-    public static ClusterAccess Open(HostState host) => new(host, ClusterAuthority.Load(), EtcdHostsFile.Read(host));
+    public static ClusterAccess Open(HostState host) => new(host, ClusterAuthority.Load(), EtcdAddresses.Read(host));
 
     /// <summary>Takes the lock for a change of the hosts, and then reads the cluster.</summary>
-    /// <exception cref="SetupException">Another command or an operation is running, or the cluster is paused.</exception>
+    /// <exception cref="SetupException">
+    /// Another command or an operation is running, or the cluster is paused.
+    /// </exception>
     public async Task<ClusterReading> BeginChangeAsync(SetupPlan plan)
     {
         _lock = await SetupLock.AcquireAsync(Etcd, $"{_prefix}lock/", $"{_host.Name} ({_host.Address})", plan.IsDryRun);
@@ -87,7 +89,7 @@ internal sealed class ClusterAccess : IAsyncDisposable
         await Accounts.CreateRolesAsync();
         await Accounts.EnableAsync();
         await RegisterAsync();
-        await EtcdHostsFile.WriteAsync(_host, [service.ClientUrl]);
+        await EtcdAddresses.WriteAsync(_host, [service.ClientUrl]);
     }
 
     /// <exception cref="SetupException">The record is damaged, or a later version has written it.</exception>

@@ -71,7 +71,7 @@ internal sealed class HostAdmission(HostState host, ClusterAccess access, SetupP
 
     private async Task StartAgentAsync()
     {
-        await EtcdHostsFile.WriteAsync(host, (await access.Etcd.SurveyAsync()).Members.Select(peer => peer.ClientUrl));
+        await EtcdAddresses.WriteAsync(host, (await access.Etcd.SurveyAsync()).Members.Select(peer => peer.ClientUrl));
 
         // A base backup can take hours, and other hosts may join meanwhile.
         await access.EndChangeAsync();
@@ -110,7 +110,7 @@ internal sealed class HostAdmission(HostState host, ClusterAccess access, SetupP
     {
         if (!host.HasData)
         {
-            await EtcdHostsFile.WriteAsync(
+            await EtcdAddresses.WriteAsync(
                 host,
                 (await access.Etcd.SurveyAsync()).Members.Select(peer => peer.ClientUrl)
             );

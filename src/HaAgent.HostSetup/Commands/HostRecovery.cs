@@ -68,7 +68,9 @@ internal sealed partial class HostRecovery(string[] lost, SetupPlan plan)
         return new(lost, match.Groups[1].Value);
     }
 
-    /// <summary>The renamed directory shows a repeated command that the current one is already the new etcd's.</summary>
+    /// <summary>
+    /// The renamed directory shows a repeated command that the current one is already the new etcd's.
+    /// </summary>
     public static async Task SetOldEtcdAsideAsync(RecoveryChoice choice)
     {
         var suffix = $"before-recovery-{choice.OldEtcd}";

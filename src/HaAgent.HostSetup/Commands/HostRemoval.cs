@@ -192,7 +192,7 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
 
     private static async Task StopAsync(HostState host, ClusterAccess access)
     {
-        await EtcdHostsFile.WriteAsync(host, (await access.Etcd.SurveyAsync()).Members.Select(peer => peer.ClientUrl));
+        await EtcdAddresses.WriteAsync(host, (await access.Etcd.SurveyAsync()).Members.Select(peer => peer.ClientUrl));
         host.Save(HostStage.Removing);
         await WaitForOperationAsync(access);
         var state = await access.ReadStateAsync();
@@ -242,7 +242,7 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
     {
         if (File.Exists(HostFiles.Configuration))
         {
-            await EtcdHostsFile.WriteAsync(
+            await EtcdAddresses.WriteAsync(
                 host,
                 (await access.Etcd.SurveyAsync()).Members.Select(peer => peer.ClientUrl)
             );

@@ -62,7 +62,7 @@ internal sealed partial class InitCommand(InitRequest request, SetupPlan plan)
         var authority = File.Exists(HostFiles.Authority)
             ? ClusterAuthority.Load()
             : ClusterAuthority.Create(request.Cluster, DateTimeOffset.UtcNow);
-        await using var access = new ClusterAccess(host, authority, EtcdHostsFile.Read(host));
+        await using var access = new ClusterAccess(host, authority, EtcdAddresses.Read(host));
         if (host.Stage == HostStage.Creating)
         {
             await PlanCreationAsync(host, access);

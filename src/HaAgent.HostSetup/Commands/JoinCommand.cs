@@ -106,7 +106,7 @@ internal sealed class JoinCommand(JoinRequest request, SetupPlan plan)
         {
             host.Save();
             await (host.HasData ? ClusterPasswords.SaveAsync(secrets.Passwords) : Task.CompletedTask);
-            await EtcdHostsFile.WriteAsync(host, reading.Roster.Members.Select(peer => peer.ClientUrl));
+            await EtcdAddresses.WriteAsync(host, reading.Roster.Members.Select(peer => peer.ClientUrl));
 
             // This file comes last, because a repeated command needs no token if it exists.
             HostFiles.Write(HostFiles.Authority, access.Authority.ToPem(), HostFiles.Private);

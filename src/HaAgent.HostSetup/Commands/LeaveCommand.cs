@@ -55,7 +55,7 @@ internal sealed class LeaveCommand(SetupPlan plan)
                     host.Address,
                     host.Cluster.Port
                 )}. Commits exist on this host only.
-                Its certificate in {HostFiles.Tls} is valid until {certificate.NotAfter:yyyy-MM-dd}. Move it before you purge that directory.
+                Its certificate in {HostFiles.Tls} is valid until {certificate.NotAfter:yyyy-MM-dd}.
                 """
             );
         }

@@ -21,7 +21,7 @@ internal sealed class RekeyCommand(JoinToken? token, bool finishes, SetupPlan pl
         reading.RequireIncluded(host);
         reading.Roster.RequireOthersUp(host.Address);
         var authority = await ChooseAuthorityAsync(host, access.Authority, reading);
-        await using var next = new ClusterAccess(host, authority, EtcdHostsFile.Read(host));
+        await using var next = new ClusterAccess(host, authority, EtcdAddresses.Read(host));
         plan.Add(finishes ? "Stop trusting the old CA." : "Install the new CA and new certificates.", () =>
             HostCertificates.InstallAsync(host, authority)
         );
@@ -121,7 +121,9 @@ internal sealed class RekeyCommand(JoinToken? token, bool finishes, SetupPlan pl
             : throw new SetupException("The token is not from a rekey of this cluster.");
     }
 
-    /// <summary>A session outlasts the certificate with which it has logged in. Members connect again by themselves.</summary>
+    /// <summary>
+    /// A session outlasts the certificate with which it has logged in. Members connect again by themselves.
+    /// </summary>
     private async Task ReloadAsync(HostState host)
     {
         await AgentService.ControlAsync("reload", host.Cluster.Name, host.Name, "--force");

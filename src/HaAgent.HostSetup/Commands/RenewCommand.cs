@@ -5,7 +5,9 @@ using HaAgent.HostSetup.Local;
 
 namespace HaAgent.HostSetup.Commands;
 
-/// <summary><c>haagent renew</c>: issues the certificates that are due. It needs neither etcd nor the network.</summary>
+/// <summary>
+/// <c>haagent renew</c>: issues the certificates that are due. It needs neither etcd nor the network.
+/// </summary>
 internal static class RenewCommand
 {
     /// <param name="names">Names or addresses to add to the server's certificate, now and at each renewal.</param>

@@ -154,7 +154,9 @@ internal sealed class ServerAdoption(HostState host)
             _server
         );
 
-    /// <summary>The new rules are invalid without the cluster's CA, so they are installed only after the shutdown.</summary>
+    /// <summary>
+    /// The new rules are invalid without the cluster's CA, so they are installed only after the shutdown.
+    /// </summary>
     private async Task HandOverAsync()
     {
         // A checkpoint shortens the shutdown, during which clients cannot connect.

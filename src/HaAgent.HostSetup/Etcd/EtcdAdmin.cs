@@ -87,7 +87,9 @@ internal sealed class EtcdAdmin(SocketsHttpHandler handler, IEnumerable<Uri> end
         );
     }
 
-    /// <summary>Lists the members, and asks each one for its status. Later calls prefer the voters that are up.</summary>
+    /// <summary>
+    /// Lists the members, and asks each one for its status. Later calls prefer the voters that are up.
+    /// </summary>
     public async Task<EtcdRoster> SurveyAsync()
     {
         // Before etcd 3.5, the list is current only after a linearizable read.

@@ -105,7 +105,9 @@ internal sealed class SetupLock : IAsyncDisposable
         }
     }
 
-    /// <summary>The command reports an outage of etcd itself, and etcd checks each change of its members again.</summary>
+    /// <summary>
+    /// The command reports an outage of etcd itself, and etcd checks each change of its members again.
+    /// </summary>
     private async Task TryAsync<T>(Func<Lease.LeaseClient, CallOptions, Task<T>> call)
         where T : class
     {

@@ -12,7 +12,8 @@ namespace HaAgent.HostSetup.Invitations;
 /// </summary>
 internal sealed class JoinToken
 {
-    private const string Prefix = "ha1-";
+    public const string Prefix = "ha1-";
+
     private const int SecretSize = 16;
     private const int FingerprintSize = 32;
     private const int ChecksumSize = 2;
@@ -33,7 +34,9 @@ internal sealed class JoinToken
     public static JoinToken Create(string address, string fingerprint) =>
         new(RandomNumberGenerator.GetBytes(SecretSize), fingerprint, IPAddress.Parse(address));
 
-    /// <summary>Parses a token. The rest of the printed line, quotes and line breaks may have been copied too.</summary>
+    /// <summary>
+    /// Parses a token. The rest of the printed line, quotes and line breaks may have been copied too.
+    /// </summary>
     /// <exception cref="SetupException">The text is no intact token. The message does not repeat it.</exception>
     public static JoinToken Parse(string text)
     {
@@ -61,7 +64,9 @@ internal sealed class JoinToken
         );
     }
 
-    /// <summary>Returns the text of the token. This is not <c>ToString</c>, so that no message can contain it.</summary>
+    /// <summary>
+    /// Returns the text of the token. This is not <c>ToString</c>, so that no message can contain it.
+    /// </summary>
     public string Reveal() =>
         Prefix
         + Base64Url.EncodeToString(

@@ -46,7 +46,9 @@ internal static class HostFiles
         UnixFileSystem.FsyncDirectory(Path.GetDirectoryName(path)!);
     }
 
-    /// <summary>Creates a directory and its missing parents, which all users can read regardless of the umask.</summary>
+    /// <summary>
+    /// Creates a directory and its missing parents, which all users can read regardless of the umask.
+    /// </summary>
     public static void CreateDirectory(string path)
     {
         if (!Directory.Exists(path))

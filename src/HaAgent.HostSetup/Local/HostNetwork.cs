@@ -18,7 +18,9 @@ internal static class HostNetwork
     public static bool IsLocal(string address) => ListAddresses().Contains(IPAddress.Parse(address));
 
     /// <summary>Returns the given address, or else the only one. An IPv4 address is preferred.</summary>
-    /// <exception cref="SetupException">The choice is ambiguous, or the given address is not one of this host.</exception>
+    /// <exception cref="SetupException">
+    /// The choice is ambiguous, or the given address is not one of this host.
+    /// </exception>
     public static string ChooseAddress(string? given)
     {
         var addresses = ListAddresses();
@@ -31,7 +33,8 @@ internal static class HostNetwork
         }
 
         var preferred = addresses.FindAll(address => address.AddressFamily == AddressFamily.InterNetwork);
-        return (preferred.Count > 0 ? preferred : addresses) is [var only]
+        var candidates = preferred.Count > 0 ? preferred : addresses;
+        return candidates is [var only]
             ? only.ToString()
             : throw new SetupException($"This host has {list}. Name the address for the cluster with --address.");
     }

@@ -213,7 +213,9 @@ internal sealed record DistributionServer(int Version, string Name, string DataD
 /// <param name="OldEtcd">The cluster ID of the etcd that has lost its quorum.</param>
 internal sealed record RecoveryChoice(string[] Lost, string OldEtcd)
 {
-    /// <summary>The <c>--initial-cluster-token</c> of the new etcd. It is new, because each etcd is replaced once.</summary>
+    /// <summary>
+    /// The <c>--initial-cluster-token</c> of the new etcd. It is new, because each etcd is replaced once.
+    /// </summary>
     [JsonIgnore]
     public string Token => $"haagent-after-{OldEtcd}";
 }

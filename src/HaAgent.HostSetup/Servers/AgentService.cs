@@ -10,7 +10,9 @@ internal static class AgentService
     public const string Unit = "haagent";
     private const string DropInFile = "/etc/systemd/system/haagent.service.d/mounts.conf";
 
-    /// <summary>Writes and validates the configuration. An existing file is kept, because it may have been edited.</summary>
+    /// <summary>
+    /// Writes and validates the configuration. An existing file is kept, because it may have been edited.
+    /// </summary>
     public static async Task ConfigureAsync(HostState host, Func<Task<JsonObject>> compose)
     {
         var postgres = await SystemUser.FindAsync("postgres");
@@ -77,7 +79,9 @@ internal static class AgentService
     public static Task<ProcessResult> TryControlAsync(params string[] arguments) =>
         HostShell.TryAsync(new Command("haagentctl", ["--config-file", HostFiles.Configuration, .. arguments]));
 
-    /// <summary>Releases the slot of a member that is no longer listed, and lets the agents forget its address.</summary>
+    /// <summary>
+    /// Releases the slot of a member that is no longer listed, and lets the agents forget its address.
+    /// </summary>
     public static async Task ForgetAsync(string member)
     {
         try

@@ -6,7 +6,9 @@ namespace HaAgent.HostSetup.Servers;
 /// <summary>The roles and the rules of <c>pg_hba.conf</c> that the commands create.</summary>
 internal static class ClusterLogins
 {
-    /// <summary>The cluster's users need a certificate instead of a listed address, so a join changes no other host.</summary>
+    /// <summary>
+    /// The cluster's users need a certificate instead of a listed address, so a join changes no other host.
+    /// </summary>
     private const string Method = "scram-sha-256 clientcert=verify-ca";
 
     private static IEnumerable<string> RewinderFunctions =>
@@ -25,7 +27,9 @@ internal static class ClusterLogins
         return cluster.IsAdopted ? own : ["local all all peer", .. own, "hostssl all all samenet scram-sha-256"];
     }
 
-    /// <summary>Returns the content of a <c>pg_hba.conf</c> without the rules that need the cluster's CA or roles.</summary>
+    /// <summary>
+    /// Returns the content of a <c>pg_hba.conf</c> without the rules that need the cluster's CA or roles.
+    /// </summary>
     public static string RemoveRules(ClusterProfile cluster, string content)
     {
         var own = GetRules(cluster)
@@ -54,7 +58,8 @@ internal static class ClusterLogins
             .QueryAsync(
                 $"""
                 {EnsureRole(name, "LOGIN")};
-                SELECT 'CREATE DATABASE "{name}" OWNER "{name}"' WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = '{name}') \gexec
+                SELECT 'CREATE DATABASE "{name}" OWNER "{name}"'
+                 WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = '{name}') \gexec
                 """
             );
 

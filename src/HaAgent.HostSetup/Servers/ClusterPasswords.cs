@@ -37,7 +37,9 @@ internal static class ClusterPasswords
         }
     }
 
-    /// <summary>Returns the SCRAM verifier of a generated password, so that no statement contains the password.</summary>
+    /// <summary>
+    /// Returns the SCRAM verifier of a generated password, so that no statement contains the password.
+    /// </summary>
     /// <remarks>RFC 5802, section 3.</remarks>
     public static string CreateVerifier(string password)
     {

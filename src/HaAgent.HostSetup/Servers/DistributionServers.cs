@@ -38,7 +38,9 @@ internal static class DistributionServers
         ];
     }
 
-    /// <summary>Plans to stop and disable the servers that have the cluster's port. Their data stays where it is.</summary>
+    /// <summary>
+    /// Plans to stop and disable the servers that have the cluster's port. Their data stays where it is.
+    /// </summary>
     /// <param name="remedy">The advice for a server that may hold data; null to accept such a server.</param>
     /// <returns>Whether one of them is running, and so occupies the port for now.</returns>
     /// <exception cref="SetupException">A server may hold data.</exception>
@@ -86,7 +88,9 @@ internal static class DistributionServers
             ["systemctl", "daemon-reload"],
         ];
 
-    /// <summary>Writes the next content of a file of <c>postgres</c>, and returns the command that installs it.</summary>
+    /// <summary>
+    /// Writes the next content of a file of <c>postgres</c>, and returns the command that installs it.
+    /// </summary>
     public static async Task<string[]> StageAsync(string path, string content, UnixFileMode mode)
     {
         var staged = $"{path}.haagent-staged";

@@ -32,7 +32,9 @@ internal static class MemberData
         }
     }
 
-    /// <summary>Renames a data directory with the agent's files for it, and empties its tablespaces in the same way.</summary>
+    /// <summary>
+    /// Renames a data directory with the agent's files for it, and empties its tablespaces in the same way.
+    /// </summary>
     /// <param name="suffix">The same value must be given if an interrupted call is repeated.</param>
     public static async Task SetAsideAsync(string directory, string suffix)
     {

@@ -5,7 +5,9 @@ using HaAgent.Postgres.Configuration.Parameters;
 
 namespace HaAgent.HostSetup.Servers;
 
-/// <summary>Composes a <c>postgresql.conf</c> with which the server runs as it did under the agent, but alone.</summary>
+/// <summary>
+/// Composes a <c>postgresql.conf</c> with which the server runs as it did under the agent, but alone.
+/// </summary>
 internal static partial class PlainSettings
 {
     /// <summary>Without a standby, commits or the consumers of slots would wait forever for the first two.</summary>

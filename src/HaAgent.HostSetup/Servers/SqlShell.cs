@@ -3,7 +3,9 @@ using HaAgent.HostSetup.Local;
 namespace HaAgent.HostSetup.Servers;
 
 /// <summary>Runs SQL with <c>psql</c>, because only a process of <c>postgres</c> has a <c>peer</c> login.</summary>
-/// <param name="variables">The connection, as libpq's variables. Unlike arguments, other users cannot read them.</param>
+/// <param name="variables">
+/// The connection, as libpq's variables. Unlike arguments, other users cannot read them.
+/// </param>
 internal sealed class SqlShell(Dictionary<string, string> variables)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);

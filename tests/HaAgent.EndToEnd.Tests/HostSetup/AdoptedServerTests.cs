@@ -11,12 +11,14 @@ public sealed class AdoptedServerTests : IAsyncDisposable
 
     private const string CreateProductionServer = $"""
         cd /etc/postgresql/*/main
-        printf '%s\n' wal_level=logical "listen_addresses='*'" max_connections=150 password_encryption=md5 archive_mode=on \
-          "archive_command='test -n %f'" shared_preload_libraries=pg_stat_statements pg_stat_statements.track=all >conf.d/own.conf
+        printf '%s\n' wal_level=logical "listen_addresses='*'" max_connections=150 password_encryption=md5 \
+          archive_mode=on "archive_command='test -n %f'" shared_preload_libraries=pg_stat_statements \
+          pg_stat_statements.track=all >conf.d/own.conf
         printf '# Gr\366\337e\nhost app app 10.0.0.0/24 md5\n' >>pg_hba.conf
         systemctl restart 'postgresql@*'
         runuser -u postgres -- psql -v ON_ERROR_STOP=1 <<<"
-          CREATE ROLE app LOGIN PASSWORD '{Password}'; CREATE DATABASE app OWNER app; ALTER SYSTEM SET work_mem = '17MB';
+          CREATE ROLE app LOGIN PASSWORD '{Password}'; CREATE DATABASE app OWNER app;
+          ALTER SYSTEM SET work_mem = '17MB';
           SELECT pg_reload_conf(), pg_create_physical_replication_slot('barman', true);
           SELECT pg_create_logical_replication_slot('cdc', 'pgoutput');"
         """;

@@ -19,7 +19,9 @@ public sealed class HostLossTests : IAsyncDisposable
         await LoseEachHostAsync(await _site.StartClientsAsync(), "haagentctl");
     }
 
-    /// <summary>For comparison. Patroni gets synchronous replication too, and its default or its shortest timing.</summary>
+    /// <summary>
+    /// For comparison. Patroni gets synchronous replication too, and its default or its shortest timing.
+    /// </summary>
     [Theory(Explicit = true)]
     [InlineData(30, 10, 10)]
     [InlineData(20, 2, 4)]
@@ -34,7 +36,8 @@ public sealed class HostLossTests : IAsyncDisposable
                 printf '%s\n' ETCD_DATA_DIR=/var/lib/etcd/shop ETCD_ELECTION_TIMEOUT=500 \
                   ETCD_{LISTEN,ADVERTISE}_CLIENT_URLS=http://{{host.Address}}:2379 \
                   ETCD_{LISTEN,INITIAL_ADVERTISE}_PEER_URLS=http://{{host.Address}}:2380 \
-                  ETCD_INITIAL_CLUSTER=db1=http://10.0.0.1:2380,db2=http://10.0.0.2:2380,db3=http://10.0.0.3:2380 >/etc/default/etcd
+                  ETCD_INITIAL_CLUSTER=db1=http://10.0.0.1:2380,db2=http://10.0.0.2:2380,db3=http://10.0.0.3:2380 \
+                  >/etc/default/etcd
                 cat >/etc/patroni/config.yml <<EOF
                 scope: shop
                 name: {{host.Name}}
@@ -42,7 +45,8 @@ public sealed class HostLossTests : IAsyncDisposable
                 restapi: {listen: '{{host.Address}}:8008', connect_address: '{{host.Address}}:8008'}
                 bootstrap:
                   initdb: [data-checksums]
-                  dcs: {ttl: {{ttl}}, loop_wait: {{loopWait}}, retry_timeout: {{retryTimeout}}, synchronous_mode: true, postgresql: {use_pg_rewind: true} }
+                  dcs: {ttl: {{ttl}}, loop_wait: {{loopWait}}, retry_timeout: {{retryTimeout}},
+                        synchronous_mode: true, postgresql: {use_pg_rewind: true} }
                 postgresql:
                   listen: '*:5432'
                   connect_address: {{host.Address}}:5432
@@ -50,7 +54,9 @@ public sealed class HostLossTests : IAsyncDisposable
                   bin_dir: /usr/lib/postgresql/17/bin
                   basebackup: {checkpoint: fast}
                   pg_hba: [local all all peer, 'host all,replication all all scram-sha-256']
-                  authentication: {superuser: {username: postgres, password: one}, replication: {username: replicator, password: two} }
+                  authentication:
+                    superuser: {username: postgres, password: one}
+                    replication: {username: replicator, password: two}
                 EOF
                 systemctl restart --no-block etcd patroni
                 """

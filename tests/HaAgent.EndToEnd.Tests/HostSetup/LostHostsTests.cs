@@ -11,7 +11,8 @@ public sealed class LostHostsTests : IAsyncDisposable
         tls=/etc/haagent/tls
         ! {SetupSite.Etcdctl} --endpoints https://10.0.0.2:2379 --command-timeout 3s get / >&2 || echo etcd
         ! PGPASSWORD=$(cat /etc/haagent/passwords/postgres) runuser -u postgres -- psql -w -c SELECT \
-          "host=10.0.0.2 user=postgres sslmode=require sslcert=$tls/member.pem sslkey=$tls/member.pem" >&2 || echo postgres
+          "host=10.0.0.2 user=postgres sslmode=require sslcert=$tls/member.pem sslkey=$tls/member.pem" >&2 ||
+          echo postgres
         ! python3 - >&2 <<EOF || echo agent
         import base64, ssl, urllib.request
         context = ssl._create_unverified_context()

@@ -17,7 +17,9 @@ internal sealed class SetupSite : IAsyncDisposable
     public const string Etcdctl =
         "etcdctl --cacert /etc/haagent/tls/ca.crt --cert /etc/haagent/tls/etcd-root.pem --key /etc/haagent/tls/etcd-root.pem";
 
-    /// <summary>Kills the command in each step that it has not begun before, and runs it again, until it succeeds.</summary>
+    /// <summary>
+    /// Kills the command in each step that it has not begun before, and runs it again, until it succeeds.
+    /// </summary>
     private const string KillInEachStep = """
         set +x
         : >~/seen
@@ -111,7 +113,9 @@ internal sealed class SetupSite : IAsyncDisposable
         return output;
     }
 
-    /// <summary>Runs the commands of a section of the manual. Each <c>TOKEN</c> becomes one that db1 has printed.</summary>
+    /// <summary>
+    /// Runs the commands of a section of the manual. Each <c>TOKEN</c> becomes one that db1 has printed.
+    /// </summary>
     public async Task<string> FollowAsync(string page, string heading)
     {
         var output = "";
@@ -164,7 +168,9 @@ internal sealed class SetupSite : IAsyncDisposable
     }
 
     /// <summary>Starts clients with the printed options, and with the addresses of all servers.</summary>
-    /// <param name="password">Null for the one that <c>init</c> has generated. The clients then verify the server.</param>
+    /// <param name="password">
+    /// Null for the one that <c>init</c> has generated. The clients then verify the server.
+    /// </param>
     public async Task<PsqlClients> StartClientsAsync(string? password = null)
     {
         var tls = "";

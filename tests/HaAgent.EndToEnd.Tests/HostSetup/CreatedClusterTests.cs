@@ -4,7 +4,7 @@ using HaAgent.EndToEnd.Tests.Ansible;
 namespace HaAgent.EndToEnd.Tests.HostSetup;
 
 /// <summary>Runs docs/start/new-cluster.md, and then operates that cluster.</summary>
-public sealed class NewClusterTests : IAsyncDisposable
+public sealed class CreatedClusterTests : IAsyncDisposable
 {
     private const string ExpireCertificates = """
         cd /etc/haagent/tls

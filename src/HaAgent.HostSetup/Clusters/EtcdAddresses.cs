@@ -4,7 +4,7 @@ using HaAgent.HostSetup.Local;
 namespace HaAgent.HostSetup.Clusters;
 
 /// <summary>The file of <c>etcd3.hosts_file</c>, which the agent keeps current.</summary>
-internal static class EtcdHostsFile
+internal static class EtcdAddresses
 {
     /// <summary>Returns this host's own etcd, and those in the file.</summary>
     public static IEnumerable<Uri> Read(HostState host) =>
