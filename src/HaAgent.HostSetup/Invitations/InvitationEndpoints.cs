@@ -17,18 +17,18 @@ namespace HaAgent.HostSetup.Invitations;
 internal sealed class InvitationFeature : IAgentFeature
 {
     public void AddServices(IServiceCollection services) =>
-        services.AddSingleton<IRestEndpoints, InvitationEndpoints>();
+        services.AddSingleton<IRestEndpoints>(provider => new InvitationEndpoints(
+            new(provider.GetRequiredService<AgentOptions>().RunDirectory)
+        ));
 }
 
 /// <summary>Handles <c>/join</c>. The caller has no login yet, so the ID of an invitation authorizes it.</summary>
-internal sealed class InvitationEndpoints(AgentOptions options) : IRestEndpoints
+internal sealed class InvitationEndpoints(InvitationStore store) : IRestEndpoints
 {
     public const string UnknownToken = "The token has expired, or its host has been restarted";
 
     private const int MaxPorts = 4;
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
-
-    private readonly InvitationStore _store = new(options.RunDirectory);
 
     public void Map(IEndpointRouteBuilder routes)
     {
@@ -46,18 +46,18 @@ internal sealed class InvitationEndpoints(AgentOptions options) : IRestEndpoints
     {
         var target = request.GetTarget();
         var (id, claim) = (target.GetParameter("id"), target.GetParameter("claim"));
-        if (id is null && _store.FindAuthority() is { } authority)
+        if (id is null && store.FindAuthority() is { } authority)
         {
             return HttpReply.Ok(new(authority, DateTimeOffset.UtcNow), InvitationJson.Default.InvitationGreeting);
         }
 
         var isValid = InvitationStore.IsId(id) && InvitationStore.IsId(claim);
-        if (!isValid || _store.Find(id!, DateTimeOffset.UtcNow) is not { } invitation)
+        if (!isValid || store.Find(id!, DateTimeOffset.UtcNow) is not { } invitation)
         {
             return HttpReply.Text(404, UnknownToken);
         }
 
-        if (!_store.Admits(id!, claim!, binds: isClaim))
+        if (!store.Admits(id!, claim!, binds: isClaim))
         {
             return HttpReply.Text(409, "The token has already been used");
         }

@@ -8,6 +8,7 @@ using HaAgent.Hosting.Rest;
 using HaAgent.Hosting.Rest.AccessControl;
 using HaAgent.Hosting.Rest.Endpoints;
 using HaAgent.Hosting.Rest.Http;
+using HaAgent.HostSetup.Invitations;
 using HaAgent.Shared.Agents;
 using HaAgent.Testing;
 using HaAgent.Tests.Manual;
@@ -55,11 +56,13 @@ public class OpenApiTests
                 new EventEndpoints(null!),
                 new OperationEndpoints(null!, null!, null!, null!, null!),
                 new DoctorEndpoints(null!, status, TestApiServer.Clock),
+                new InvitationEndpoints(new(runDirectory: "")),
             ]
         );
         var types = typeof(RestApi)
             .Assembly.GetTypes()
             .Concat(typeof(WebEndpoints).Assembly.GetTypes())
+            .Concat(typeof(InvitationEndpoints).Assembly.GetTypes())
             .Where(type => type.IsClass);
         Assert.Equal(types.Count(typeof(IRestEndpoints).IsAssignableFrom), rest.Api.Endpoints.Count);
         var builder = HttpServer.CreateBuilder(json => json.TypeInfoResolver = new DefaultJsonTypeInfoResolver());
