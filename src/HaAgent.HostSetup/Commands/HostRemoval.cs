@@ -133,7 +133,7 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
 
         // The port of PostgreSQL alone may belong to the packaged server of a host that replaces the lost one.
         var isMember = reading.State.FindMember(new(removed.Name)) is not null;
-        if (results[..(isMember ? 3 : 2)].IndexOf(SocketError.Success) is >= 0 and var index)
+        if (results.AsSpan(0, isMember ? 3 : 2).IndexOf(SocketError.Success) is >= 0 and var index)
         {
             throw new SetupException(
                 $"{removed.Name} responds on port {ports[index]}. Run 'haagent remove-host {removed.Name}' there, or switch it off."

@@ -1,7 +1,6 @@
 using System.Net.Sockets;
 using HaAgent.HostSetup.Certificates;
 using HaAgent.HostSetup.Clusters;
-using HaAgent.HostSetup.Etcd;
 using HaAgent.HostSetup.Invitations;
 using HaAgent.HostSetup.Local;
 using HaAgent.HostSetup.Servers;
