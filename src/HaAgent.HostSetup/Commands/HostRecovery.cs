@@ -84,7 +84,9 @@ internal sealed partial class HostRecovery(string[] lost, SetupPlan plan)
 
     public static async Task PromoteAsync(RecoveryChoice choice)
     {
-        await HostShell.SystemctlAsync("enable", "--now", AgentService.Unit);
+        // After a boot in the middle of the recovery, the agent may have started with the old etcd's addresses.
+        await HostShell.SystemctlAsync("enable", AgentService.Unit);
+        await HostShell.SystemctlAsync("reload-or-restart", AgentService.Unit);
         await AgentService.ControlAsync([
             "recover",
             .. GetOptions(choice.Lost),

@@ -76,7 +76,7 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
         if (!isSelf)
         {
             reading.RequireIncluded(host);
-            await RequireLostAsync(host, reading, removed);
+            reading = await RequireLostAsync(host, access, reading, removed);
         }
 
         CheckProtection(reading, removed);
@@ -94,6 +94,7 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
         plan.Add(isSelf ? "Take this host out of service." : $"End the access of {removed.Name} to etcd.", () =>
             isSelf ? StopAsync(host, access) : access.Accounts.DeleteAsync(removed.EtcdUser)
         );
+
         // A host that never got as far as its agent has no configuration for haagentctl, and nothing to release.
         if (removed.HasData && File.Exists(HostFiles.Configuration))
         {
@@ -124,7 +125,8 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
         }
     }
 
-    private static async Task RequireLostAsync(HostState host, ClusterReading reading, HostRecord removed)
+    /// <returns>A reading from after the expiry of the host's member key.</returns>
+    private static async Task<ClusterReading> RequireLostAsync(HostState host, ClusterAccess access, ClusterReading reading, HostRecord removed)
     {
         int[] ports = [HostNetwork.ApiPort, HostNetwork.EtcdPeerPort, host.Cluster.Port];
         var results = await Task.WhenAll(
@@ -140,12 +142,12 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
             );
         }
 
-        if (reading.Primary.IsNone || reading.Primary.Value == removed.Name)
-        {
-            throw new SetupException(
-                $"No other member has taken over from {removed.Name} yet. Wait for the failover, or run 'haagentctl why'."
-            );
-        }
+        // A host that only this one cannot reach still renews its key.
+        await WaitUntilUnlistedAsync(access, removed);
+        reading = await access.ReadAsync();
+        return reading.Primary.IsNone
+            ? throw new SetupException("The cluster has no primary. Wait for the failover, or run 'haagentctl why'.")
+            : reading;
     }
 
     /// <summary>Refuses a removal that blocks writes, and announces one that weakens the cluster.</summary>
@@ -224,16 +226,15 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
             ExpiryTimeout
         );
 
-    private static async Task ForgetAsync(ClusterAccess access, HostRecord removed)
-    {
-        var name = new NodeName(removed.Name);
-        await Waiting.UntilAsync(
-            async () =>
-                (await access.ReadStateAsync()).FindMember(name) is null
-                    ? null
-                    : $"{name} is still listed as a member.",
+    private static Task WaitUntilUnlistedAsync(ClusterAccess access, HostRecord removed) =>
+        Waiting.UntilAsync(
+            async () => (await access.ReadStateAsync()).FindMember(new(removed.Name)) is null ? null : $"The agent of {removed.Name} still has its key in etcd.",
             ExpiryTimeout
         );
+
+    private static async Task ForgetAsync(ClusterAccess access, HostRecord removed)
+    {
+        await WaitUntilUnlistedAsync(access, removed);
         await AgentService.ForgetAsync(removed.Name);
     }
 
