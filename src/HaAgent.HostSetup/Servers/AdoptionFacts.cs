@@ -26,7 +26,7 @@ internal sealed partial class AdoptionFacts(JsonElement reading)
             WHERE error IS NOT NULL),
           'trust_line', (SELECT min(line_number) FROM pg_hba_file_rules
                           WHERE auth_method = 'trust' AND type <> 'local' AND address !~ '^(127\.|::1$|localhost$|samehost$)'),
-          'rules', pg_read_file(current_setting('hba_file')),
+          'rules', encode(pg_read_binary_file(current_setting('hba_file')), 'escape'),
           'included', (SELECT json_object_agg(name, setting) FROM pg_file_settings
                         WHERE applied AND name ~ '\.|^(archive_command|archive_library|restore_command)$'
                           AND sourcefile <> current_setting('config_file') AND sourcefile NOT LIKE '%/postgresql.auto.conf'),
