@@ -36,7 +36,8 @@ internal static class HostEraser
             HostFiles.EtcdCertificate,
             HostFiles.EtcdRootCertificate,
         ];
-        HostFiles.Delete(certificates.Concat(HostFiles.List(HostFiles.Passwords)).Except(kept));
+        var passwords = ClusterPasswords.GetUsers(host.Cluster).Select(ClusterPasswords.GetPath);
+        HostFiles.Delete(certificates.Concat(passwords).Except(kept));
         HostFiles.Delete(HostFiles.PasswordFile, HostFiles.EtcdHosts, HostFiles.State);
     }
 }

@@ -43,7 +43,7 @@ internal sealed class HostAdmission(HostState host, ClusterAccess access, SetupP
         plan.Add(ClusterOutcome.DescribeTest(host), FinishAsync);
         if (await plan.RunAsync())
         {
-            reading = await access.ReadAsync();
+            reading = await ReadWhenServingAsync();
             var strict = _hasMadeStrict ? " Strict mode is now on." : "";
             ClusterOutcome.Print(
                 $"{host.Name} is {DescribeRole(reading)} of {host.Cluster.Name}.{strict}",
@@ -116,7 +116,7 @@ internal sealed class HostAdmission(HostState host, ClusterAccess access, SetupP
             );
         }
 
-        var reading = await access.ReadAsync();
+        var reading = await ReadWhenServingAsync();
         if (reading.IsSynchronous && reading.Copies.Length > 1)
         {
             // A failover needs a standby that the leader has recorded as synchronous.
@@ -137,6 +137,22 @@ internal sealed class HostAdmission(HostState host, ClusterAccess access, SetupP
 
         await ClusterOutcome.VerifyAsync(host, access);
         host.Save(HostStage.Member);
+    }
+
+    /// <summary>A new standby restarts once if it copies a logical slot, and does not count meanwhile.</summary>
+    private async Task<ClusterReading> ReadWhenServingAsync()
+    {
+        ClusterReading? reading = null;
+        await Waiting.UntilAsync(
+            async () =>
+            {
+                reading = await access.ReadAsync();
+                return !host.HasData || reading.Copies.Contains(host.Name) ? null : $"{host.Name} does not stream.";
+            },
+            SyncTimeout,
+            AgentService.Unit
+        );
+        return reading!; // The wait reads at least once.
     }
 
     private string DescribeRole(ClusterReading reading)

@@ -126,7 +126,12 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
     }
 
     /// <returns>A reading from after the expiry of the host's member key.</returns>
-    private static async Task<ClusterReading> RequireLostAsync(HostState host, ClusterAccess access, ClusterReading reading, HostRecord removed)
+    private static async Task<ClusterReading> RequireLostAsync(
+        HostState host,
+        ClusterAccess access,
+        ClusterReading reading,
+        HostRecord removed
+    )
     {
         int[] ports = [HostNetwork.ApiPort, HostNetwork.EtcdPeerPort, host.Cluster.Port];
         var results = await Task.WhenAll(
@@ -163,7 +168,9 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
 
         if (copies == 0 || reading.Primary.IsNone)
         {
-            throw new SetupException("No other member is the primary or streams from it. Run 'haagentctl why'.");
+            throw new SetupException(
+                "No other member is the primary or streams from it. If that lasts, run 'haagentctl why'."
+            );
         }
 
         plan.Warn($"{removed.Name} ({removed.Address}) will be removed from the cluster.");
@@ -228,7 +235,10 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
 
     private static Task WaitUntilUnlistedAsync(ClusterAccess access, HostRecord removed) =>
         Waiting.UntilAsync(
-            async () => (await access.ReadStateAsync()).FindMember(new(removed.Name)) is null ? null : $"The agent of {removed.Name} still has its key in etcd.",
+            async () =>
+                (await access.ReadStateAsync()).FindMember(new(removed.Name)) is null
+                    ? null
+                    : $"The agent of {removed.Name} still has its key in etcd.",
             ExpiryTimeout
         );
 

@@ -99,6 +99,7 @@ internal sealed partial class InitCommand(InitRequest request, SetupPlan plan)
         && saved.Cluster.Name == request.Cluster
         && saved.Cluster.IsAdopted == request.Adopts
         && saved.Cluster.Database == (request.Database ?? saved.Cluster.Database)
+        && (request.Server is null || request.Server == $"{saved.Server}")
         && saved.Name == (request.Name ?? saved.Name)
         && saved.Address == (request.Address ?? saved.Address);
 

@@ -77,7 +77,7 @@ internal sealed class JoinCommand(JoinRequest request, SetupPlan plan)
             HasData = !request.IsWitness,
             HasEtcd = request.HasEtcd,
             InvitationId = token.InvitationId,
-            PostgresVersion = offer.PostgresVersion,
+            PostgresVersion = offer.Server.Version,
         };
         await CheckHostAsync(host, earlier, offer, client);
         if (plan.IsDryRun)
@@ -137,10 +137,10 @@ internal sealed class JoinCommand(JoinRequest request, SetupPlan plan)
         var hasRunningServer = false;
         if (host.HasData)
         {
-            PostgresPrograms.Require(offer.PostgresVersion, offer.Libraries);
-            PlanEmptyDirectory(host);
+            await offer.Server.RequireAsync(request.SetsDataAside);
             var remedy = request.SetsDataAside ? null : "To stop it, and keep its data unused, add --set-data-aside.";
             hasRunningServer = await DistributionServers.PlanReplacementAsync(plan, host.Cluster.Port, remedy);
+            PlanEmptyDirectories(host, offer.Server.Tablespaces);
         }
 
         var listeners = new List<TcpListener>();
@@ -160,14 +160,10 @@ internal sealed class JoinCommand(JoinRequest request, SetupPlan plan)
         }
     }
 
-    private void PlanEmptyDirectory(HostState host)
+    private void PlanEmptyDirectories(HostState host, string[] tablespaces)
     {
-        if (!MemberData.Exists(host.DataDirectory))
-        {
-            return;
-        }
-
-        if (!request.SetsDataAside)
+        var hasData = MemberData.Exists(host.DataDirectory);
+        if (hasData && !request.SetsDataAside)
         {
             throw new SetupException(
                 $"{host.DataDirectory} holds data. To rename it, and copy the cluster's data, add --set-data-aside."
@@ -177,11 +173,24 @@ internal sealed class JoinCommand(JoinRequest request, SetupPlan plan)
         var suffix = Enumerable
             .Range(1, int.MaxValue)
             .Select(number => $"before-join-{number}")
-            .First(name => !Path.Exists($"{host.DataDirectory}.{name}"));
-        plan.Warn(
-            $"The data will be kept in {host.DataDirectory}.{suffix}. It may have commits that the cluster lacks."
-        );
-        plan.Add("Set the data aside.", () => MemberData.SetAsideAsync(host.DataDirectory, suffix));
+            .First(name => !tablespaces.Append(host.DataDirectory).Any(path => HostFiles.HasEntries($"{path}.{name}")));
+        foreach (var path in tablespaces.Where(HostFiles.HasEntries))
+        {
+            plan.Warn($"The tablespace {path} will be kept in {path}.{suffix}.");
+            plan.Add($"Set {path} aside.", async () =>
+            {
+                var servers = (await DistributionServers.ListAsync()).Select(listed => listed.Server.DataDirectory);
+                await MemberData.SetTablespaceAsideAsync(path, suffix, servers.Append(host.DataDirectory));
+            });
+        }
+
+        if (hasData)
+        {
+            plan.Warn(
+                $"The data will be kept in {host.DataDirectory}.{suffix}. It may have commits that the cluster lacks."
+            );
+            plan.Add("Set the data aside.", () => MemberData.SetAsideAsync(host.DataDirectory, suffix));
+        }
     }
 
     /// <summary>Names that differ only in case or punctuation would share a replication slot.</summary>

@@ -55,7 +55,7 @@ internal sealed class LeaveCommand(SetupPlan plan)
                     host.Address,
                     host.Cluster.Port
                 )}. Commits exist on this host only.
-                Its certificate in {HostFiles.Tls} is valid until {certificate.NotAfter:yyyy-MM-dd}.
+                Its certificate is valid until {certificate.NotAfter:yyyy-MM-dd}.
                 """
             );
         }
@@ -107,25 +107,33 @@ internal sealed class LeaveCommand(SetupPlan plan)
 
         var source = host.Server?.ConfigDirectory ?? host.DataDirectory;
         var target = server.ConfigDirectory;
-        var files = new Dictionary<string, string>();
+        var files = new OrderedDictionary<string, string>();
         await SystemUser.AsPostgresAsync(() =>
         {
-            HostFiles.CreateDirectory($"{target}/conf.d");
-            files["pg_ident.conf"] = PlainSettings.ReadRules($"{source}/pg_ident.conf");
-            var rules = files["pg_hba.conf"] = ClusterLogins.RemoveRules(
-                host.Cluster,
-                PlainSettings.ReadRules($"{source}/pg_hba.conf")
-            );
-            if (source != target || PlainSettings.IsManaged(source))
+            // A repeated command must keep the operator's corrections. The script installs postgresql.conf last.
+            if (File.Exists($"{target}/postgresql.conf") && !PlainSettings.IsManaged(target))
             {
-                files["postgresql.conf"] = PlainSettings.Compose(source, target, server, PlainSettings.NeedsCa(rules));
+                return;
             }
+
+            HostFiles.CreateDirectory($"{target}/conf.d");
+            var rules = ClusterLogins.RemoveRules(host.Cluster, PlainSettings.ReadRules($"{source}/pg_hba.conf"));
+            files["ca.crt"] = authority.TrustedPem;
+            files["server.pem"] = File.ReadAllText(HostFiles.MemberCertificate);
+            files["pg_ident.conf"] = PlainSettings.ReadRules($"{source}/pg_ident.conf");
+            files["pg_hba.conf"] = rules;
+            files["postgresql.conf"] = PlainSettings.Compose(source, target, server, PlainSettings.NeedsCa(rules));
         });
 
         var installs = new List<string[]>();
         foreach (var (name, content) in files.Append(new("start.conf", "auto\n")))
         {
-            var mode = name.StartsWith("pg_", StringComparison.Ordinal) ? HostFiles.GroupReadable : HostFiles.Public;
+            var mode = name switch
+            {
+                "server.pem" => HostFiles.Private,
+                "pg_hba.conf" or "pg_ident.conf" => HostFiles.GroupReadable,
+                _ => HostFiles.Public,
+            };
             installs.Add(await DistributionServers.StageAsync($"{target}/{name}", content, mode));
         }
 
@@ -136,14 +144,19 @@ internal sealed class LeaveCommand(SetupPlan plan)
             // The agent fences a server by making it a standby. No other primary exists.
             ["rm", "-f", $"{target}/postgresql.base.conf", $"{host.DataDirectory}/standby.signal"],
             ["systemctl", "daemon-reload"],
-            ["systemctl", "start", server.Unit],
+            ["systemctl", "start", "--no-block", server.Unit],
         ]);
     }
 
     private static async Task VerifyAsync(HostState host, DistributionServer server)
     {
         var shell = SqlShell.Local(host.Cluster.Port);
-        await Waiting.UntilAsync(shell.FindCommitProblemAsync, StartTimeout, server.Unit);
+        var advice = $"Correct the cause in {server.ConfigDirectory}, and run 'systemctl restart {server.Unit}'.";
+        await Waiting.UntilAsync(
+            async () => await shell.FindCommitProblemAsync() is null ? null : $"The server is down. {advice}",
+            StartTimeout,
+            server.Unit
+        );
 
         // The commit above waits for no standby, but those of the applications would.
         if (await shell.QueryAsync("SHOW synchronous_standby_names") is { Length: > 0 } names)

@@ -44,6 +44,13 @@ internal sealed class ServerAdoption(HostState host)
             );
         }
 
+        if (listedServer.Name.Contains('-', StringComparison.Ordinal))
+        {
+            throw new SetupException(
+                $"systemd could not start {listedServer} again, because of the dash in its name. Rename it with 'pg_renamecluster'."
+            );
+        }
+
         var facts = await AdoptionFacts.ReadAsync(port);
         var server = listedServer with { DataDirectory = facts.DataDirectory };
         var cluster = new ClusterProfile(

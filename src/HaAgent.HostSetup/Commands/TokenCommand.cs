@@ -55,11 +55,9 @@ internal static class TokenCommand
 
     private static async Task<JoinToken> CreateAsync(HostState host, ClusterAccess access)
     {
-        var libraries = await SqlShell.Local(host.Cluster.Port).QueryAsync("SHOW shared_preload_libraries");
         var offer = new InvitationOffer(
             host.Cluster,
-            MemberData.ReadVersion(host.DataDirectory),
-            [.. libraries.Split(',').Select(library => library.Trim(' ', '"')).Where(library => library.Length > 0)],
+            await ServerNeeds.ReadAsync(host),
             [.. (await access.Etcd.SurveyAsync()).Voters.Select(voter => voter.ClientUrl).OfType<Uri>()]
         );
         var secrets = new InvitationSecrets(access.Authority.ToPem(), ClusterPasswords.ReadAll(host.Cluster));

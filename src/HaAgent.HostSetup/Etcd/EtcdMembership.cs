@@ -55,7 +55,8 @@ internal sealed class EtcdMembership(EtcdAdmin etcd, EtcdRoster roster, SetupPla
         }
         else if (!own.IsUp)
         {
-            plan.Add("Start etcd.", () => self.StartAsync(etcd));
+            var advice = $"If its data is damaged, stop it, move {EtcdService.DataDirectory} away, and run this again.";
+            plan.Add($"Start etcd. {advice}", () => self.StartAsync(etcd));
         }
 
         if (others.Count > 1 && (isAdded || own!.IsLearner))
@@ -128,6 +129,7 @@ internal sealed class EtcdMembership(EtcdAdmin etcd, EtcdRoster roster, SetupPla
             members.Select(peer => (peer.Address == self.Address ? self.Name : $"{peer}", peer.PeerUrl))
         );
         await self.StartAsync(etcd);
+        self.ForgetPeers();
     }
 
     /// <summary>A learner that has failed would keep any other host from joining.</summary>

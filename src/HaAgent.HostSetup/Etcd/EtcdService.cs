@@ -78,10 +78,11 @@ internal sealed partial record EtcdService(string Name, Uri ClientUrl, Uri PeerU
         }
 
         await StartAsync(etcd);
-
-        // An emptied directory must not create another cluster.
-        SetPeers([(Name, PeerUrl)]);
+        ForgetPeers();
     }
+
+    /// <summary>With an emptied directory, etcd then neither creates a cluster nor votes under its old ID.</summary>
+    public void ForgetPeers() => SetPeers([(Name, PeerUrl)]);
 
     /// <summary>Names all members, which etcd needs only for its first start.</summary>
     public static void SetPeers(IEnumerable<(string Name, Uri PeerUrl)> peers) =>

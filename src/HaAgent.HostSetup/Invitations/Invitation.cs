@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using HaAgent.HostSetup.Local;
+using HaAgent.HostSetup.Servers;
 
 namespace HaAgent.HostSetup.Invitations;
 
@@ -9,9 +10,8 @@ namespace HaAgent.HostSetup.Invitations;
 internal sealed record Invitation(DateTimeOffset ExpiresAt, byte[] Offer, byte[] Secrets);
 
 /// <summary>What a host must know to check that it can join.</summary>
-/// <param name="Libraries">The libraries in <c>shared_preload_libraries</c>.</param>
 /// <param name="Etcd">The client URLs of etcd.</param>
-internal sealed record InvitationOffer(ClusterProfile Cluster, int PostgresVersion, string[] Libraries, Uri[] Etcd);
+internal sealed record InvitationOffer(ClusterProfile Cluster, ServerNeeds Server, Uri[] Etcd);
 
 /// <param name="Authority">The content of <c>ca.key</c>.</param>
 /// <param name="Passwords">The content of each file in <c>/etc/haagent/passwords</c>.</param>

@@ -57,7 +57,7 @@ internal static class HostShell
         string[] options = ["--quiet", "--wait", "--collect", $"--unit={HandoverUnit}", $"--setenv=SCRIPT={script}"];
         if (!await SucceedsAsync("systemd-run", [.. options, "sh", "-ec", "${SCRIPT}"]))
         {
-            throw new SetupException($"The handover of the server has failed.{await ReadLogAsync(HandoverUnit)}");
+            throw new SetupException($"A step of {HandoverUnit}.service has failed.{await ReadLogAsync(HandoverUnit)}");
         }
     }
 

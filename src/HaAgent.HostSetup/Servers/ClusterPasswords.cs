@@ -57,7 +57,7 @@ internal static class ClusterPasswords
         return $"SCRAM-SHA-256${Iterations}:{Convert.ToBase64String(salt)}${storedKey}:{serverKey}";
     }
 
-    private static string[] GetUsers(ClusterProfile cluster) =>
+    public static string[] GetUsers(ClusterProfile cluster) =>
         cluster.Database is { } application
             ? [Operator, cluster.Replicator, cluster.Rewinder, "postgres", application]
             : [Operator, cluster.Replicator, cluster.Rewinder];

@@ -64,6 +64,12 @@ internal static class DistributionServers
                     ? $"The unused server {server} will be stopped and disabled."
                     : $"The server {server} will be stopped and disabled. Its data stays in {server.DataDirectory}."
             );
+            var slot = isRunning ? (await SqlShell.Local(port).TryAsync("SHOW primary_slot_name")).Output : "";
+            if (slot.Length > 0)
+            {
+                plan.Warn($"Its slot will retain WAL until you run 'haagentctl edit-config -s slots.{slot}=null'.");
+            }
+
             plan.Add($"Stop and disable the server {server}.", async () =>
                 await HostShell.RunToCompletionAsync(await PrepareStopAsync(server))
             );

@@ -32,10 +32,7 @@ internal static class MemberData
         }
     }
 
-    /// <summary>
-    /// Renames a data directory with the agent's files for it, and empties its tablespaces in the same way.
-    /// </summary>
-    /// <param name="suffix">The same value must be given if an interrupted call is repeated.</param>
+    /// <summary>Renames a data directory, with the agent's files for it.</summary>
     public static async Task SetAsideAsync(string directory, string suffix)
     {
         await RequireStoppedAsync(directory);
@@ -43,10 +40,6 @@ internal static class MemberData
         {
             if (Directory.Exists(directory))
             {
-                var tablespaces = Directory.Exists($"{directory}/pg_tblspc")
-                    ? new DirectoryInfo($"{directory}/pg_tblspc").GetFileSystemInfos()
-                    : [];
-                Array.ForEach(tablespaces, link => MoveTablespace(link, suffix));
                 UnixFileSystem.Rename(directory, $"{directory}.{suffix}");
             }
 
@@ -55,6 +48,42 @@ internal static class MemberData
                 UnixFileSystem.Rename(sidecar, $"{directory}.{suffix}{sidecar[directory.Length..]}");
             }
         });
+    }
+
+    /// <summary>
+    /// Empties a tablespace for a base backup, and points the stopped server that has it to the new place.
+    /// </summary>
+    /// <param name="servers">The data directories on this host.</param>
+    /// <exception cref="SetupException">
+    /// None of these servers has the tablespace, or one that has it is running.
+    /// </exception>
+    public static async Task SetTablespaceAsideAsync(string path, string suffix, IEnumerable<string> servers)
+    {
+        var moved = $"{path}.{suffix}";
+        var links = servers
+            .Distinct()
+            .SelectMany(directory => ListTablespaceLinks(directory).Select(link => (Server: directory, Link: link)))
+            .Where(entry => entry.Link.LinkTarget?.TrimEnd('/') == path)
+            .ToList();
+        if (links is not [var (server, link)])
+        {
+            throw new SetupException(
+                $"{path} is not the tablespace of exactly one server on this host. Empty it yourself."
+            );
+        }
+
+        // The parent may belong to root, and the tablespace may be a volume of its own, from which mv has to copy.
+        await RequireStoppedAsync(server);
+        if (!Path.Exists(moved))
+        {
+            Directory.CreateDirectory(moved, HostFiles.Private | UnixFileMode.UserExecute);
+            HostFiles.SetOwner(moved, await SystemUser.FindAsync("postgres"));
+        }
+
+        const string Move = "mv -t \"$1\" \"$0\"/PG_* && ln -sfn \"$1\" \"$2\"";
+        var command = HostShell.AsPostgres("sh", "-c", Move, path, moved, link.FullName);
+        string[] commandLine = [command.Program, .. command.Arguments];
+        await HostShell.RunToCompletionAsync(commandLine);
     }
 
     /// <summary>Deletes the files by which an agent would take the data for a member of the former cluster.</summary>
@@ -77,24 +106,8 @@ internal static class MemberData
             )
             : [];
 
-    /// <summary>A base backup needs the same path, and needs it empty.</summary>
-    private static void MoveTablespace(FileSystemInfo link, string suffix)
-    {
-        if (link.LinkTarget is not { } target || target.EndsWith($".{suffix}", StringComparison.Ordinal))
-        {
-            return;
-        }
-
-        var moved = $"{target.TrimEnd('/')}.{suffix}";
-        Directory.CreateDirectory(moved, HostFiles.Private | UnixFileMode.UserExecute);
-        foreach (var version in Directory.GetDirectories(target, "PG_*"))
-        {
-            UnixFileSystem.Rename(version, Path.Join(moved, Path.GetFileName(version)));
-        }
-
-        var next = Path.Join(moved, "link");
-        File.Delete(next);
-        File.CreateSymbolicLink(next, moved);
-        UnixFileSystem.Rename(next, link.FullName);
-    }
+    private static FileSystemInfo[] ListTablespaceLinks(string directory) =>
+        Directory.Exists($"{directory}/pg_tblspc")
+            ? new DirectoryInfo($"{directory}/pg_tblspc").GetFileSystemInfos()
+            : [];
 }

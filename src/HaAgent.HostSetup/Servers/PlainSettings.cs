@@ -46,6 +46,21 @@ internal static partial class PlainSettings
             values[setting.Name] = setting.Value;
         }
 
+        // A later cluster on this host would replace the files in /etc/haagent.
+        foreach (var name in (string[])["ssl_cert_file", "ssl_key_file", "ssl_ca_file"])
+        {
+            var copy = values.GetValueOrDefault(name) switch
+            {
+                HostFiles.MemberCertificate => $"{target}/server.pem",
+                HostFiles.CaCertificate => $"{target}/ca.crt",
+                var other => other,
+            };
+            if (copy is not null)
+            {
+                values[name] = copy;
+            }
+        }
+
         values["data_directory"] = server.DataDirectory;
         values["hba_file"] = $"{target}/pg_hba.conf";
         values["ident_file"] = $"{target}/pg_ident.conf";

@@ -112,6 +112,46 @@ public sealed class AdoptedServerTests : IAsyncDisposable
     }
 
     [Fact(Explicit = true)]
+    public async Task RequiresLocalesAndTablespaces_AndAdoptsAgain()
+    {
+        const string AddLocale = "localedef -i de_DE -f UTF-8 de_DE.UTF-8";
+        const string AddDirectory = "install -d -o postgres -m 700 /srv/space";
+        await _site.StartAsync(AnsibleSite.Debian13, count: 2);
+        await First.RunAsync($"{AddLocale}; {AddDirectory}\n{CreateProductionServer}");
+        await First.QueryAsync("CREATE TABLESPACE space LOCATION '/srv/space'");
+        await First.QueryAsync("CREATE DATABASE german TEMPLATE template0 LOCALE 'de_DE.UTF-8' TABLESPACE space");
+        var join = $"haagent join {SetupSite.ListTokens(await _site.RunAsync("db1", "haagent init shop --adopt"))[0]}";
+        await _site.AssertRefusedAsync("db2", join, "locale de_DE.UTF-8");
+        await _site["db2"].RunAsync(AddLocale);
+        await _site.AssertRefusedAsync("db2", join, "tablespace in /srv/space");
+        await _site.RunAsync("db2", $"{AddDirectory}; {join}");
+
+        await _site["db2"].WaitUntilAsync("haagentctl switchover --force");
+        await _site.RunAsync("db1", "haagent remove-host db1");
+        join = $"haagent join {await _site.GetTokenAsync("db2")}";
+        await _site.AssertRefusedAsync("db1", join, "not empty here");
+        await _site.RunAsync("db1", $"{join} --set-data-aside");
+        Assert.Equal(
+            "/srv/space.before-join-1",
+            await First.RunAsync("readlink /var/lib/postgresql/17/main/pg_tblspc/*")
+        );
+        await First.RunAsync("ls /srv/space.before-join-1/PG_17*; runuser -u postgres -- psql -c SELECT german");
+
+        await _site.RunAsync("db1", "haagent remove-host db1");
+        await _site.RunAsync(
+            "db2",
+            """
+            haagent leave
+            printf '[Service]\nExecStartPre=false\n' | install -D /dev/stdin /run/systemd/system/etcd.service.d/test.conf
+            ! haagent init again --adopt --replace-certificate || exit 1
+            rm /run/systemd/system/etcd.service.d/test.conf
+            systemctl restart postgresql@17-shop
+            haagent init again --adopt --replace-certificate
+            """
+        );
+    }
+
+    [Fact(Explicit = true)]
     public async Task UpgradesAnAdoptedServer_AndLeavesWithTheNewVersion()
     {
         await _site.StartAsync(AnsibleSite.Debian13, count: 3, packages: "./haagent_*.deb etcd-server");

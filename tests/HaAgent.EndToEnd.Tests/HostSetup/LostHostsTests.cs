@@ -41,6 +41,9 @@ public sealed class LostHostsTests : IAsyncDisposable
         await _site.RunWithKillsAsync("db2", "haagent remove-host db1 --switched-off");
         await _site.RunAsync("db4", $"haagent join {token}");
 
+        await _site["db3"].RunAsync("systemctl stop etcd; rm -r /var/lib/etcd/haagent; systemctl start etcd || true");
+        await _site.RunAsync("db3", "haagent join");
+
         await lost.SwitchOnAsync();
         await lost.WaitUntilAsync("systemctl is-active haagent");
         Assert.Equal("etcd\npostgres\nagent", await lost.RunAsync(ListAccess));
