@@ -96,7 +96,7 @@ public sealed class LostHostsTests : IAsyncDisposable
             "for second in {1..30}; do runuser -u postgres -- psql -XAtc 'SELECT pg_is_in_recovery()' | grep -x t; sleep 1; done"
         );
         await first.RunAsync("rm /etc/systemd/system/etcd.service.d/cut.conf; ip route del blackhole 10.0.0.2");
-        await first.WaitForLogAsync("(?i)abandoned|recovery has replaced");
+        await first.WaitUntilAsync("haagentctl why | grep dcs_abandoned");
         var token = await _site.GetTokenAsync("db2");
         await _site.AssertRefusedAsync("db1", $"haagent join {token}", "--set-data-aside");
         await _site.RunWithKillsAsync("db1", $"haagent join {token} --set-data-aside");
