@@ -61,6 +61,7 @@ public sealed class RecoveryPlaybookTests : IAsyncDisposable
 
         clock.Start();
         await _site.WriteInventoryAsync([1, 3, 4], Variables);
+        await _site.InterruptAsync("deploy", "Record the start of the new member");
         await _site.RunAsync("deploy");
         Print("three members", clock);
 

@@ -28,13 +28,13 @@
 
 - name: Add the new members of etcd, one at a time
   ansible.builtin.include_tasks: etcd_join.yml
-  loop: "{{ [] if _haagent_etcd_is_new or ansible_check_mode else _haagent_learners.split() + _haagent_without_data }}"
+  loop: "{{ [] if _haagent_etcd_is_new or ansible_check_mode else _haagent_learners + _haagent_without_data }}"
   loop_control:
     loop_var: _haagent_turn
   vars:
     _haagent_without_data: "{{ _haagent_etcd_members | reject('in', _haagent_with_etcd_data) | list }}"
-    _haagent_learners: >-
-      {% for name in _haagent_with_etcd_data if ', false, true, ' in hostvars[name]._haagent_etcd_health.stdout | default('') %}{{ name }} {% endfor %}
+    _haagent_states: "{{ _haagent_etcd_members | map('extract', hostvars) | map(attribute='_haagent_etcd_health.stdout', default='') | list }}"
+    _haagent_learners: "{{ _haagent_etcd_members | zip(_haagent_states) | selectattr(1, 'contains', ', false, true, ') | map('first') | list }}"
 
 - name: Restart etcd for its new settings
   ansible.builtin.include_tasks: etcd_restart.yml
