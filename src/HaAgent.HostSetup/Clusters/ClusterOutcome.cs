@@ -1,5 +1,6 @@
 using HaAgent.HostSetup.Local;
 using HaAgent.HostSetup.Servers;
+using HaAgent.Model.Cluster;
 
 namespace HaAgent.HostSetup.Clusters;
 
@@ -13,14 +14,13 @@ internal static class ClusterOutcome
         "target_session_attrs=read-write&sslmode=verify-full&connect_timeout=2"
         + "&keepalives_idle=2&keepalives_interval=1&keepalives_count=3&tcp_user_timeout=5000";
 
-    /// <summary>Waits until a member holds the leader lock and runs as a primary.</summary>
+    /// <summary>Returns whether the cluster is complete, and its leader runs as a primary.</summary>
+    public static bool HasPrimary(ClusterState state) =>
+        state is { LeaderMember.IsRunningAsLeader: true, HasValidInitialize: true, Config: not null };
+
     public static Task WaitForPrimaryAsync(ClusterAccess access) =>
         Waiting.UntilAsync(
-            async () =>
-                await access.ReadStateAsync()
-                    is { LeaderMember.IsRunningAsLeader: true, HasValidInitialize: true, Config: not null }
-                    ? null
-                    : "The cluster has no primary.",
+            async () => HasPrimary(await access.ReadStateAsync()) ? null : "The cluster has no primary.",
             Timeout,
             AgentService.Unit
         );

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using HaAgent.HostSetup.Clusters;
 using HaAgent.HostSetup.Local;
 using HaAgent.HostSetup.Servers;
+using HaAgent.Model.Values;
 using HaAgent.Platform.FileSystem;
 using HaAgent.Platform.Text;
 
@@ -115,7 +116,7 @@ internal sealed class ServerAdoption(HostState host)
         {
             await AgentService.ConfigureAsync(host, ComposeAsync);
             await (isHandedOver ? AgentService.StartAsync() : HandOverAsync());
-            await ClusterOutcome.WaitForPrimaryAsync(access);
+            await Waiting.UntilAsync(() => FindStartObstacleAsync(access), StartTimeout, AgentService.Unit);
         });
     }
 
@@ -139,6 +140,24 @@ internal sealed class ServerAdoption(HostState host)
         await Waiting.UntilAsync(shell.FindCommitProblemAsync, StartTimeout, _server.Unit);
         await ClusterLogins.DropAsync(host.Cluster);
         await HostEraser.EraseAsync(host);
+    }
+
+    /// <summary>The server is down during this wait, so a failure ends it at once.</summary>
+    private async Task<string?> FindStartObstacleAsync(ClusterAccess access)
+    {
+        var state = await access.ReadStateAsync();
+        if (ClusterOutcome.HasPrimary(state))
+        {
+            return null;
+        }
+
+        var hasExited =
+            await HostShell.RunAsync("systemctl", "show", "--property=NRestarts", "--value", AgentService.Unit) != "0";
+        return hasExited || state.FindMember(new(host.Name)) is { State: PostgresState.StartFailed }
+            ? throw new SetupException(
+                $"The agent could not start the server.{await HostShell.ReadLogAsync(AgentService.Unit)}"
+            )
+            : "The agent has not started the server.";
     }
 
     private async Task PrepareAsync()

@@ -83,10 +83,9 @@ public sealed class AdoptedServerTests : IAsyncDisposable
         await First.RunAsync(
             "mkdir /run/systemd/system/haagent.service.d; printf '[Service]\\nExecStartPre=false\\nRestartSec=5\\n' >$_/test.conf"
         );
-        Assert.Contains(
-            "runs the server as before",
-            await _site.RunAsync("db1", "! haagent init shop --adopt 2>&1"),
-            StringComparison.Ordinal
+        Assert.Matches(
+            "(?s)could not start the server.*runs the server as before",
+            await _site.RunAsync("db1", "! haagent init shop --adopt 2>&1")
         );
         await clients.AssertNoLossAsync("fail to adopt");
         Assert.Equal(
