@@ -91,7 +91,7 @@ public sealed class LostHostsTests : IAsyncDisposable
 
         // The clients try db1 first, so they would lose their rows if it accepted any.
         await first.SwitchOnAsync();
-        await first.WaitUntilAsync("haagentctl why | grep 'after a boot'");
+        await first.WaitUntilAsync("haagentctl why | grep 'after a boot'; pg_isready -h /run/postgresql");
         await first.RunAsync(
             "for second in {1..30}; do runuser -u postgres -- psql -XAtc 'SELECT pg_is_in_recovery()' | grep -x t; sleep 1; done"
         );
