@@ -90,6 +90,10 @@ internal sealed class SetupSite : IAsyncDisposable
                 )
             )
         );
+        if (Environment.GetEnvironmentVariable("HAAGENT_TEST_ETCD") is { Length: > 0 } directory)
+        {
+            await Task.WhenAll(Servers.Select(host => ReplaceEtcdAsync(host, Path.Join(directory, "etcd"))));
+        }
     }
 
     /// <summary>Creates the cluster <c>shop</c> on the first hosts.</summary>
@@ -201,6 +205,20 @@ internal sealed class SetupSite : IAsyncDisposable
             $"{ctl} list -f tsv >~/list; test $(grep -cP '\\tstreaming\\t' ~/list) = {standbys}; grep 'Sync Standby' ~/list"
         );
         return this[await observer.RunAsync($"grep -m1 -P '\\t{role}\\t' ~/list | cut -f2")];
+    }
+
+    private static async Task ReplaceEtcdAsync(DeploymentHost host, string program)
+    {
+        File.Copy(program, host.GetPath("/root/etcd"));
+        Print(
+            await host.RunAsync(
+                """
+                [ -e /usr/bin/etcd ] || exit 0
+                systemctl stop etcd; rm -r /var/lib/etcd/default; install /root/etcd /usr/bin; systemctl start etcd
+                etcd --version
+                """
+            )
+        );
     }
 
     public async ValueTask DisposeAsync()
