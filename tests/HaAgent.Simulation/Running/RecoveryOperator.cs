@@ -29,6 +29,9 @@ internal sealed class RecoveryOperator(SimCluster cluster, InvariantJudge judge)
     /// </summary>
     private TimeSpan ElectionTimeout => TimeSpan.FromSeconds((2 * cluster.Config.LongestTtl) + 20);
 
+    /// <summary>Starts a wait for a recovery. The time without a leader in an earlier one does not count.</summary>
+    public void BeginWaiting() => _leaderlessSince = null;
+
     /// <summary>Intervenes if necessary. Called once a second while the cluster has not recovered.</summary>
     /// <returns>True if the operator did anything.</returns>
     public bool TryIntervene()

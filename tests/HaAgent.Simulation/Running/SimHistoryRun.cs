@@ -224,6 +224,7 @@ internal sealed class SimHistoryRun
     private bool RunUntilConverged()
     {
         var deadline = World.Time.Now + RecoveryTimeout;
+        _operator.BeginWaiting();
         while (_monitor.Convergence.FindProblem() is not null && World.Time.Now < deadline)
         {
             if (_operator.TryIntervene())
