@@ -32,26 +32,7 @@ internal sealed class ServerAdoption(HostState host)
     /// <exception cref="SetupException">It cannot.</exception>
     public static async Task<HostState> ChooseAsync(InitRequest request, SetupPlan plan)
     {
-        var running = (await DistributionServers.ListAsync()).FindAll(listed => listed.IsRunning);
-        if (
-            running.FindAll(listed => request.Server is null || request.Server == $"{listed.Server}")
-            is not [var (listedServer, port, _)]
-        )
-        {
-            throw new SetupException(
-                running.Count == 0
-                    ? "'pg_lsclusters' shows no running server. Start the one to adopt."
-                    : $"The running servers are {string.Join(" and ", running.Select(listed => listed.Server))}. Name one with --server."
-            );
-        }
-
-        if (listedServer.Name.Contains('-', StringComparison.Ordinal))
-        {
-            throw new SetupException(
-                $"systemd could not start {listedServer} again, because of the dash in its name. Rename it with 'pg_renamecluster'."
-            );
-        }
-
+        var (listedServer, port, _) = await FindServerAsync(request.Server);
         var facts = await AdoptionFacts.ReadAsync(port);
         var server = listedServer with { DataDirectory = facts.DataDirectory };
         var cluster = new ClusterProfile(
@@ -140,6 +121,26 @@ internal sealed class ServerAdoption(HostState host)
         await Waiting.UntilAsync(shell.FindCommitProblemAsync, StartTimeout, _server.Unit);
         await ClusterLogins.DropAsync(host.Cluster);
         await HostEraser.EraseAsync(host);
+    }
+
+    /// <param name="name">Null if only one server may be running.</param>
+    private static async Task<ListedServer> FindServerAsync(string? name)
+    {
+        var running = (await DistributionServers.ListAsync()).FindAll(listed => listed.IsRunning);
+        if (running.FindAll(listed => name is null || name == $"{listed.Server}") is not [var found])
+        {
+            throw new SetupException(
+                running.Count == 0
+                    ? "'pg_lsclusters' shows no running server. Start the one to adopt."
+                    : $"The running servers are {string.Join(" and ", running.Select(listed => listed.Server))}. Name one with --server."
+            );
+        }
+
+        return found.Server.Name.Contains('-', StringComparison.Ordinal)
+            ? throw new SetupException(
+                $"systemd could not start {found.Server} again, because of the dash in its name. Rename it with 'pg_renamecluster'."
+            )
+            : found;
     }
 
     /// <summary>The server is down during this wait, so a failure ends it at once.</summary>
