@@ -91,9 +91,16 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
             );
         }
 
-        plan.Add(isSelf ? "Take this host out of service." : $"End the access of {removed.Name} to etcd.", () =>
-            isSelf ? StopAsync(host, access) : access.Accounts.DeleteAsync(removed.EtcdUser)
-        );
+        if (isSelf)
+        {
+            plan.Add("Take this host out of service. If this command is interrupted, run it again.", () =>
+                StopAsync(host, access)
+            );
+        }
+        else
+        {
+            plan.Add($"End the access of {removed.Name} to etcd.", () => access.Accounts.DeleteAsync(removed.EtcdUser));
+        }
 
         // A host that never got as far as its agent has no configuration for haagentctl, and nothing to release.
         if (removed.HasData && File.Exists(HostFiles.Configuration))

@@ -93,7 +93,9 @@ internal sealed class EtcdMembership(EtcdAdmin etcd, EtcdRoster roster, SetupPla
     public async Task RestartAsync(EtcdService self)
     {
         await MoveLeadershipAsync(self.Address);
-        await HostShell.SystemctlAsync("stop", "etcd");
+
+        // systemd completes a restart even if this process is killed.
+        await HostShell.SystemctlAsync("restart", "etcd");
         await self.StartAsync(etcd);
     }
 
