@@ -78,6 +78,10 @@ internal sealed class ClusterAccess : IAsyncDisposable
         }
     }
 
+    /// <summary>Writes the addresses of etcd's current members to this host's <c>etcd3.hosts_file</c>.</summary>
+    public async Task SaveEtcdAddressesAsync() =>
+        await EtcdAddresses.WriteAsync(_host, (await Etcd.SurveyAsync()).Members.Select(peer => peer.ClientUrl));
+
     public Task UnregisterAsync(HostRecord host) => Etcd.DeleteAsync($"{_prefix}hosts/{host.Name}");
 
     /// <summary>Starts a new etcd on this host, with authentication, and with this host as the only one.</summary>

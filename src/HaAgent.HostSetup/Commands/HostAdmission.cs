@@ -71,7 +71,7 @@ internal sealed class HostAdmission(HostState host, ClusterAccess access, SetupP
 
     private async Task StartAgentAsync()
     {
-        await EtcdAddresses.WriteAsync(host, (await access.Etcd.SurveyAsync()).Members.Select(peer => peer.ClientUrl));
+        await access.SaveEtcdAddressesAsync();
 
         // A base backup can take hours, and other hosts may join meanwhile.
         await access.EndChangeAsync();
@@ -110,10 +110,7 @@ internal sealed class HostAdmission(HostState host, ClusterAccess access, SetupP
     {
         if (!host.HasData)
         {
-            await EtcdAddresses.WriteAsync(
-                host,
-                (await access.Etcd.SurveyAsync()).Members.Select(peer => peer.ClientUrl)
-            );
+            await access.SaveEtcdAddressesAsync();
         }
 
         var reading = await ReadWhenServingAsync();

@@ -208,7 +208,7 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
 
     private static async Task StopAsync(HostState host, ClusterAccess access)
     {
-        await EtcdAddresses.WriteAsync(host, (await access.Etcd.SurveyAsync()).Members.Select(peer => peer.ClientUrl));
+        await access.SaveEtcdAddressesAsync();
         host.Save(HostStage.Removing);
         await WaitForOperationAsync(access);
         var state = await access.ReadStateAsync();
@@ -255,15 +255,12 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
         await AgentService.ForgetAsync(removed.Name);
     }
 
-    /// <summary>The record goes last, because a repeated command finds the remaining work by it.</summary>
+    /// <summary>Deletes the host record last, because a repeated command needs it to resume.</summary>
     private static async Task FinishAsync(HostState host, ClusterAccess access, HostRecord removed)
     {
         if (File.Exists(HostFiles.Configuration))
         {
-            await EtcdAddresses.WriteAsync(
-                host,
-                (await access.Etcd.SurveyAsync()).Members.Select(peer => peer.ClientUrl)
-            );
+            await access.SaveEtcdAddressesAsync();
             await AgentService.AnnounceEtcdChangeAsync(host.Cluster.Name);
         }
 
@@ -297,7 +294,9 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
             throw new SetupException($"{host.Name} is a host of a working cluster. Remove it without --local.");
         }
 
-        plan.Warn("The cluster is not asked. If it still counts on this host, that is like the loss of the host.");
+        plan.Warn(
+            "This does not remove the host from the cluster. If it is still a member, the cluster sees a host failure."
+        );
         await EraseAsync(host);
     }
 

@@ -47,14 +47,12 @@ internal sealed class LeaveCommand(SetupPlan plan)
         });
         if (await plan.RunAsync())
         {
+            var address = HostNetwork.Join(host.Address, host.Cluster.Port);
             using var certificate = X509Certificate2.CreateFromPemFile(HostFiles.MemberCertificate);
             Console.WriteLine(
                 $"""
 
-                {server.Unit} now runs the server at {HostNetwork.Join(
-                    host.Address,
-                    host.Cluster.Port
-                )}. Commits exist on this host only.
+                {server.Unit} now runs the server at {address}. Commits exist on this host only.
                 Its certificate is valid until {certificate.NotAfter:yyyy-MM-dd}.
                 """
             );
@@ -90,7 +88,7 @@ internal sealed class LeaveCommand(SetupPlan plan)
             return host.Server;
         }
 
-        // Debian's unit takes a dash for a slash.
+        // postgresql@.service converts each dash in the instance name to a slash, and would not find the server.
         var server = new DistributionServer(version, host.Cluster.Name.Replace('-', '_'), host.DataDirectory);
         return HostFiles.HasEntries(server.ConfigDirectory)
             ? throw new SetupException(

@@ -1,3 +1,4 @@
+using HaAgent.Model.Formats;
 using HaAgent.Platform.Processes;
 
 namespace HaAgent.HostSetup.Local;
@@ -53,7 +54,10 @@ internal static class HostShell
     public static async Task RunToCompletionAsync(params string[][] commands)
     {
         // systemd would expand a $ in its arguments, so the script is passed in the environment.
-        var script = string.Join('\n', commands.Select(command => string.Join(' ', command.Select(Quote))));
+        var script = string.Join(
+            '\n',
+            commands.Select(command => string.Join(' ', command.Select(ShellArguments.Quote)))
+        );
         string[] options = ["--quiet", "--wait", "--collect", $"--unit={HandoverUnit}", $"--setenv=SCRIPT={script}"];
         if (!await SucceedsAsync("systemd-run", [.. options, "sh", "-ec", "${SCRIPT}"]))
         {
@@ -69,6 +73,4 @@ internal static class HostShell
         );
 
     private static string HandoverUnit => "haagent-handover";
-
-    private static string Quote(string argument) => $"'{argument.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 }

@@ -141,7 +141,8 @@ public sealed class AdoptedServerTests : IAsyncDisposable
             "db2",
             """
             haagent leave
-            printf '[Service]\nExecStartPre=false\n' | install -D /dev/stdin /run/systemd/system/etcd.service.d/test.conf
+            printf '[Service]\nExecStartPre=false\n' |
+              install -D /dev/stdin /run/systemd/system/etcd.service.d/test.conf
             ! haagent init again --adopt --replace-certificate || exit 1
             rm /run/systemd/system/etcd.service.d/test.conf
             systemctl restart postgresql@17-shop
