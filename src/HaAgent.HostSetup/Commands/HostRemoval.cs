@@ -37,7 +37,9 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
             );
         }
 
-        if (host.Stage == HostStage.Removed || !File.Exists(HostFiles.Authority))
+        // A join saves the CA's key before it registers the host. In any other stage, a missing key is an error.
+        var isUnregistered = host.Stage == HostStage.Joining && !File.Exists(HostFiles.Authority);
+        if (host.Stage == HostStage.Removed || isUnregistered)
         {
             await EraseAsync(host);
             return;

@@ -34,6 +34,10 @@ public sealed class InterruptedSetupTests : IAsyncDisposable
 
         await _site.AssertRefusedAsync("db1", "haagent leave", "also has db2 and db3");
         await _site.AssertRefusedAsync("db1", "haagent remove-host db2 --switched-off", "db2 responds");
+        await _site["db1"].RunAsync("mv /etc/haagent/tls/ca.key ~");
+        await _site.AssertRefusedAsync("db1", "haagent remove-host db2 --switched-off", "ca.key is missing");
+        await _site.AssertRefusedAsync("db1", "haagent remove-host db1", "ca.key is missing");
+        await _site["db1"].RunAsync("mv ~/ca.key /etc/haagent/tls");
         await _site.AssertDryRunAsync("db1", "haagent remove-host db1");
         await _site.RunWithKillsAsync("db1", "haagent remove-host db1");
         await _site["db1"]
