@@ -30,7 +30,7 @@ internal sealed class LeaveCommand(SetupPlan plan)
             plan.Warn(
                 $"The server restarts once, without HaAgent. {server.Unit} will run it, with its files in {server.ConfigDirectory}."
             );
-            plan.Add($"Hand the server to {server.Unit}.", () => HandOverAsync(leaving, server));
+            plan.Add($"Hand the server to {server.Unit}.", () => HandOverAsync(leaving, server, isHandedOver));
             plan.Add("Test a commit, and drop the cluster's roles.", () => VerifyAsync(leaving, server));
         }
 
@@ -97,7 +97,8 @@ internal sealed class LeaveCommand(SetupPlan plan)
             : server;
     }
 
-    private static async Task HandOverAsync(HostState host, DistributionServer server)
+    /// <param name="isRepeated">Whether an earlier command has taken the server from the agent.</param>
+    private static async Task HandOverAsync(HostState host, DistributionServer server, bool isRepeated)
     {
         host.Save();
         var authority = ClusterAuthority.Load();
@@ -136,11 +137,21 @@ internal sealed class LeaveCommand(SetupPlan plan)
         }
 
         await SqlShell.Local(host.Cluster.Port).TryAsync("CHECKPOINT", TimeSpan.FromHours(1));
+
+        // The agent fences a server by making it a standby, and the cluster has just shown no other primary. Once the
+        // agent is disabled, only an operator can have created that file.
+        string[][] unfence = isRepeated
+            ? []
+            :
+            [
+                ["rm", "-f", $"{host.DataDirectory}/standby.signal"],
+            ];
         await HostShell.RunToCompletionAsync([
-            ["systemctl", "disable", "--now", AgentService.Unit],
+            ["systemctl", "stop", AgentService.Unit],
+            .. unfence,
+            ["systemctl", "disable", AgentService.Unit],
             .. installs,
-            // The agent fences a server by making it a standby. No other primary exists.
-            ["rm", "-f", $"{target}/postgresql.base.conf", $"{host.DataDirectory}/standby.signal"],
+            ["rm", "-f", $"{target}/postgresql.base.conf"],
             ["systemctl", "daemon-reload"],
             ["systemctl", "start", "--no-block", server.Unit],
         ]);

@@ -20,14 +20,24 @@ internal static class MemberData
             && Directory.EnumerateFileSystemEntries(directory).Any(entry => Path.GetFileName(entry) != "lost+found")
         );
 
-    /// <exception cref="SetupException">A server runs on the directory.</exception>
+    /// <exception cref="SetupException">A server runs on the directory, or that cannot be excluded.</exception>
     public static async Task RequireStoppedAsync(string directory)
     {
         var program = $"{PostgresPrograms.GetDirectory(PostgresPrograms.FindNewest())}/pg_ctl";
-        if ((await HostShell.TryAsync(HostShell.AsPostgres(program, "status", "-D", directory))).Succeeded)
+        var status = await HostShell.TryAsync(HostShell.AsPostgres(program, "status", "-D", directory));
+        if (status.Succeeded)
         {
             throw new SetupException(
                 $"PostgreSQL still runs in {directory}. Stop it with 'runuser -u postgres -- {program} stop -D {directory}'."
+            );
+        }
+
+        // pg_ctl also fails for a directory that it cannot read, or that is no data directory.
+        const int NotRunning = 3;
+        if (status.ExitCode != NotRunning && File.Exists($"{directory}/postmaster.pid"))
+        {
+            throw new SetupException(
+                $"It is unknown whether PostgreSQL runs in {directory}: {status.ErrorSummary}. Stop that server, and delete postmaster.pid if it remains."
             );
         }
     }
