@@ -73,7 +73,7 @@ internal static class SoakCommandLine
             "compare",
             """
             The same random faults and operator actions against HaAgent and Patroni. Needs root.
-              --mix NAME      draw ordinary (default), hard or takeover plans
+              --mix NAME      draw ordinary (default), hard, takeover or defaults plans
               --plans N       run N plans instead of 30
               --first-seed N  begin with seed N instead of 1
               --plan NAME     run only this plan, such as hard-7; may be repeated

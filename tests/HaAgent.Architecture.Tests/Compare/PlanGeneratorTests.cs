@@ -57,6 +57,13 @@ public sealed class PlanGeneratorTests
             Assert.DoesNotContain(plan.Steps, step => step.Action == PlanAction.ChangeMode);
         });
 
+    [Fact]
+    public void DefaultsPlansChangeNoDefault() => Assert.All(Generate(PlanMix.Defaults), plan =>
+        {
+            Assert.True(plan.Settings is { UsesDefaults: true, HasDefaultTiming: true, UsesFailsafe: false });
+            Assert.DoesNotContain(plan.Steps, step => step.Action == PlanAction.ChangeMode);
+        });
+
     private static List<ComparePlan> Generate(PlanMix mix) =>
         [.. Enumerable.Range(1, 2000).Select(seed => PlanGenerator.Generate(mix, seed))];
 }

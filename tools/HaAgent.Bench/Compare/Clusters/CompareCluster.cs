@@ -13,7 +13,7 @@ namespace HaAgent.Bench.Compare.Clusters;
 internal sealed class CompareCluster(MeasuredAgent agent, PlanSettings settings, Action<string> log) : IAsyncDisposable
 {
     public const string Description =
-        "Both agents read the same file: slots, and a base backup if `pg_rewind` fails. Unless a plan has the default timing, it sets `ttl` 20, `loop_wait` 2, `retry_timeout` 9, `primary_start_timeout` 0 and `primary_stop_timeout` 5, with which Patroni fails over soonest. An agent that exits is started again. There is no watchdog device, with which Patroni would fence the primary of a dead or frozen agent.";
+        "Both agents read the same file: slots, and a base backup if `pg_rewind` fails. Unless a plan has the default timing, it sets `ttl` 20, `loop_wait` 2, `retry_timeout` 9, `primary_start_timeout` 0 and `primary_stop_timeout` 5, with which Patroni fails over soonest. In the mix `defaults`, the file has none of this, so HaAgent replicates synchronously and Patroni does not; every lost row then counts as a synchronous one. An agent that exits is started again. There is no watchdog device, with which Patroni would fence the primary of a dead or frozen agent.";
 
     private static readonly string[] MemberHosts = ["a", "b", "c"];
     private static readonly TimeSpan SetupTimeout = TimeSpan.FromMinutes(3);
@@ -124,16 +124,21 @@ internal sealed class CompareCluster(MeasuredAgent agent, PlanSettings settings,
     /// <summary>The mode is set last, because strict mode would block the creation of the database.</summary>
     private async Task SetModeAsync(TestNode leader, CancellationToken cancellation)
     {
-        var mode = GetSynchronousMode(settings.Mode);
-        await leader.Rest.PatchConfigAsync(
-            new JsonObject
-            {
-                ["synchronous_mode"] = bool.TryParse(mode, out var isOn) ? isOn : mode,
-                ["synchronous_mode_strict"] = settings.Mode == PlanMode.Strict,
-            }
-        );
+        if (!settings.UsesDefaults)
+        {
+            var mode = GetSynchronousMode(settings.Mode);
+            await leader.Rest.PatchConfigAsync(
+                new JsonObject
+                {
+                    ["synchronous_mode"] = bool.TryParse(mode, out var isOn) ? isOn : mode,
+                    ["synchronous_mode_strict"] = settings.Mode == PlanMode.Strict,
+                }
+            );
+        }
+
         var expected = settings.Mode switch
         {
+            _ when settings.UsesDefaults && agent.IsPatroni => 0,
             PlanMode.Asynchronous => 0,
             PlanMode.Quorum => settings.Members - 1,
             _ => 1,
@@ -160,12 +165,7 @@ internal sealed class CompareCluster(MeasuredAgent agent, PlanSettings settings,
     {
         // With mmap, a killed server leaves its dynamic shared memory in its data directory instead of /dev/shm.
         var parameters = new JsonObject { ["shared_buffers"] = "16MB", ["dynamic_shared_memory_type"] = "mmap" };
-        var postgresql = new JsonObject
-        {
-            ["use_pg_rewind"] = settings.UsesRewind,
-            ["remove_data_directory_on_rewind_failure"] = true,
-            ["parameters"] = parameters,
-        };
+        var postgresql = new JsonObject { ["parameters"] = parameters };
         if (settings.UsesArchive)
         {
             // Like pgBackRest, the command stores a file atomically, and accepts it again only with the same contents.
@@ -175,7 +175,21 @@ internal sealed class CompareCluster(MeasuredAgent agent, PlanSettings settings,
             postgresql["recovery_conf"] = new JsonObject { ["restore_command"] = $"cp {file} %p 2>/dev/null" };
         }
 
-        var dynamic = new JsonObject { ["failsafe_mode"] = settings.UsesFailsafe, ["postgresql"] = postgresql };
+        var dynamic = new JsonObject { ["postgresql"] = postgresql };
+        if (settings.UsesDefaults)
+        {
+            // A null removes the value that the file of a test cluster would have.
+            string[] keys = ["ttl", "loop_wait", "retry_timeout", "maximum_lag_on_failover", "synchronous_mode"];
+            Array.ForEach(keys, key => dynamic[key] = null);
+            postgresql["use_pg_rewind"] = null;
+            postgresql["use_slots"] = null;
+            parameters["wal_log_hints"] = null;
+            return dynamic;
+        }
+
+        dynamic["failsafe_mode"] = settings.UsesFailsafe;
+        postgresql["use_pg_rewind"] = settings.UsesRewind;
+        postgresql["remove_data_directory_on_rewind_failure"] = true;
         if (!settings.HasDefaultTiming)
         {
             dynamic["primary_start_timeout"] = 0;

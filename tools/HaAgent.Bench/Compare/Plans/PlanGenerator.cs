@@ -59,7 +59,7 @@ internal sealed class PlanGenerator
     {
         var usesTakeover = _mix == PlanMix.Takeover;
         var mode = Pick(usesTakeover ? [PlanMode.Synchronous, PlanMode.Strict] : Enum.GetValues<PlanMode>());
-        return new PlanSettings(Members: IsOneIn(3) ? 2 : 3, mode)
+        var settings = new PlanSettings(Members: IsOneIn(3) ? 2 : 3, mode)
         {
             UsesTakeover = usesTakeover,
             UsesFailsafe = IsOneIn(2),
@@ -68,6 +68,15 @@ internal sealed class PlanGenerator
             HasDefaultTiming = IsOneIn(5),
             EtcdLeader = IsOneIn(3) ? null : _random.Next(3),
         };
+        return _mix != PlanMix.Defaults
+            ? settings
+            : new PlanSettings(settings.Members, PlanMode.Synchronous)
+            {
+                UsesDefaults = true,
+                HasDefaultTiming = true,
+                UsesArchive = settings.UsesArchive,
+                EtcdLeader = settings.EtcdLeader,
+            };
     }
 
     private void DrawOrdinarySteps()
@@ -139,7 +148,7 @@ internal sealed class PlanGenerator
         {
             // No agent could keep a commit of which both copies are destroyed.
             ReplaceDisk => !_steps.Exists(step => step.Action == ReplaceDisk),
-            ChangeMode => !_settings.UsesTakeover,
+            ChangeMode => !_settings.UsesTakeover && !_settings.UsesDefaults,
             _ => true,
         };
 

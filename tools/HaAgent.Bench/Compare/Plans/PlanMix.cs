@@ -11,4 +11,7 @@ internal enum PlanMix
 
     /// <summary>Ordinary events with the early takeover turned on. The first one hits the primary's host.</summary>
     Takeover,
+
+    /// <summary>Ordinary events in a cluster whose file leaves each agent to its own defaults.</summary>
+    Defaults,
 }

@@ -11,6 +11,12 @@ internal sealed record PlanSettings(int Members, PlanMode Mode)
 
     public bool UsesTakeover { get; init; }
 
+    /// <summary>
+    /// Whether the file names no mode, timing or repair. <see cref="Mode"/> is then HaAgent's default, and the loss of
+    /// any acknowledged row counts as that of a synchronous one.
+    /// </summary>
+    public bool UsesDefaults { get; init; }
+
     /// <summary>Whether the timing is the default, instead of the fastest that Patroni allows.</summary>
     public bool HasDefaultTiming { get; init; }
 
@@ -29,12 +35,12 @@ internal sealed record PlanSettings(int Members, PlanMode Mode)
         (bool Applies, string Text)[] parts =
         [
             (true, $"{Members} members"),
-            (true, $"{Mode}"),
+            (true, UsesDefaults ? "own defaults" : $"{Mode}"),
             (UsesTakeover, "early takeover"),
             (UsesFailsafe, "failsafe"),
             (!UsesRewind, "no rewind"),
             (UsesArchive, "archive"),
-            (HasDefaultTiming, "default timing"),
+            (HasDefaultTiming && !UsesDefaults, "default timing"),
             (true, EtcdLeader is null ? "one etcd" : $"etcd led by host {EtcdLeader}"),
         ];
         return string.Join(", ", parts.Where(part => part.Applies).Select(part => part.Text));
