@@ -91,7 +91,7 @@ internal static class SetupCommandLine
         else
         {
             var cluster = line.GetValue(Cluster)
-                ?? throw new SetupException("Name the cluster, as in 'haagent init shop'.");
+                ?? throw new SetupException("Name the cluster, as in 'haagent init demo'.");
             var request = new InitRequest(cluster, line.GetValue(Name), line.GetValue(Address), line.GetValue(Database))
             {
                 Adopts = Has(line, Adopt),

@@ -25,7 +25,7 @@ internal sealed class AcknowledgeSlotCommand : CtlCommand
                 "The consumer of a recreated slot may have missed changes. The list command, the log and a metric "
                     + "report the slot until you acknowledge it. Resynchronize the consumer first.",
             ],
-            Examples = [new CommandExample("acknowledge-slot batman reports", "Acknowledge the slot named reports.")],
+            Examples = [new CommandExample("acknowledge-slot demo reports", "Acknowledge the slot named reports.")],
         };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context)

@@ -22,7 +22,7 @@ internal sealed class AllowWalLossCommand : CtlCommand
                 "For ten minutes, the member does not wait for unarchived or diverged WAL that it cannot save. "
                     + "Commits that the leader lacks are then gone. The archive may have a gap, so take a new base backup.",
             ],
-            Examples = [new CommandExample("allow-wal-loss batman n1", "Let n1 rejoin without saving its WAL.")],
+            Examples = [new CommandExample("allow-wal-loss demo node2", "Let node2 rejoin without saving its WAL.")],
         };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context)

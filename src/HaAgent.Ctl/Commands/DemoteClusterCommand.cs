@@ -54,7 +54,7 @@ internal sealed class DemoteClusterCommand : CtlCommand
             Examples =
             [
                 new CommandExample(
-                    "demote-cluster batman --host 10.0.1.1 --port 5432",
+                    "demote-cluster demo --host 10.0.1.1 --port 5432",
                     "Replicate from the server at 10.0.1.1."
                 ),
             ],

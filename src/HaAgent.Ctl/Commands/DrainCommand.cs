@@ -23,7 +23,7 @@ internal sealed class DrainCommand : CtlCommand
         {
             Topic = CommandTopic.MemberManagement,
             Details = ["The member keeps replicating, but neither leads, confirms commits nor gets reads."],
-            Examples = [new CommandExample("drain n1", "Prepare the host of n1 for a reboot.")],
+            Examples = [new CommandExample("drain node2", "Prepare the host of node2 for a reboot.")],
         };
 
     public override Task RunAsync(ParsedArguments args, CtlContext context) =>

@@ -25,7 +25,7 @@ internal sealed class DsnCommand : CtlCommand
             ],
             Examples =
             [
-                new CommandExample("psql \"$(haagentctl dsn batman) user=postgres\"", "Connect to the current leader."),
+                new CommandExample("psql \"$(haagentctl dsn demo) user=postgres\"", "Connect to the current leader."),
             ],
         };
 

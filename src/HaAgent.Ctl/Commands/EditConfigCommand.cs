@@ -83,9 +83,9 @@ internal sealed class EditConfigCommand : CtlCommand
             ],
             Examples =
             [
-                new CommandExample("edit-config batman", "Edit the configuration in $EDITOR."),
+                new CommandExample("edit-config demo", "Edit the configuration in $EDITOR."),
                 new CommandExample(
-                    "edit-config batman -p max_connections=200 -s ttl=20",
+                    "edit-config demo -p max_connections=200 -s ttl=20",
                     "Change two settings without an editor. The value null removes a setting."
                 ),
             ],

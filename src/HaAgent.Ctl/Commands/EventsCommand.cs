@@ -73,7 +73,7 @@ internal sealed class EventsCommand : CtlCommand
             ],
             Examples =
             [
-                new CommandExample("events batman --since 2h", "Show the events of the last two hours."),
+                new CommandExample("events demo --since 2h", "Show the events of the last two hours."),
                 new CommandExample("events --kind leader_change -n 1", "Show the last leader change."),
                 new CommandExample("events --follow -f json", "Print new events as they happen, as JSON."),
             ],

@@ -44,8 +44,8 @@ internal sealed class FailoverCommand : CtlCommand
             ],
             Examples =
             [
-                new CommandExample("failover batman --candidate n1", "Make n1 the leader."),
-                new CommandExample("failover batman --candidate n1 --dry-run", "Show what that would lose."),
+                new CommandExample("failover demo --candidate node2", "Make node2 the leader."),
+                new CommandExample("failover demo --candidate node2 --dry-run", "Show what that would lose."),
             ],
         };
 

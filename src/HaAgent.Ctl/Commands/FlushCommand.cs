@@ -32,8 +32,8 @@ internal sealed class FlushCommand : CtlCommand
             ],
             Examples =
             [
-                new CommandExample("flush batman n1 restart", "Cancel the scheduled restart of n1."),
-                new CommandExample("flush batman switchover", "Cancel the scheduled switchover."),
+                new CommandExample("flush demo node2 restart", "Cancel the scheduled restart of node2."),
+                new CommandExample("flush demo switchover", "Cancel the scheduled switchover."),
             ],
         };
 

@@ -21,7 +21,7 @@ internal sealed class ForgetCommand : CtlCommand
         {
             Topic = CommandTopic.MemberManagement,
             Details = ["In failsafe mode without a leader, the command removes the member from /failsafe instead."],
-            Examples = [new CommandExample("forget n1", "Stop retaining WAL for n1, whose host is gone.")],
+            Examples = [new CommandExample("forget node2", "Stop retaining WAL for node2, whose host is gone.")],
         };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context)

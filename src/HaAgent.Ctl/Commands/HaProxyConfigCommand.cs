@@ -80,7 +80,7 @@ internal sealed class HaProxyConfigCommand : CtlCommand
                     + "configuration file.",
                 "To let the agents push to the direct port, add its backend haagent-direct to haagent.haproxy.backends.",
             ],
-            Examples = [new CommandExample("haproxy-config batman --bind 10.0.0.10", "Accept clients on one address.")],
+            Examples = [new CommandExample("haproxy-config demo --bind 10.0.0.10", "Accept clients on one address.")],
         };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context)

@@ -34,7 +34,7 @@ internal sealed class HistoryCommand : CtlCommand
                 "Each row describes the end of a timeline: the LSN of the switch (in bytes), the reason, the time and "
                     + "the new leader.",
             ],
-            Examples = [new CommandExample("history batman -f tsv", "Print the history as tab-separated values.")],
+            Examples = [new CommandExample("history demo -f tsv", "Print the history as tab-separated values.")],
         };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context)

@@ -46,7 +46,7 @@ internal sealed class ListCommand : CtlCommand
             [
                 new CommandExample("list", "List the cluster named in the configuration file."),
                 new CommandExample("list -W", "Refresh the list every 2 seconds."),
-                new CommandExample("list batman robin -e -f json", "List two clusters with all columns, as JSON."),
+                new CommandExample("list demo reports -e -f json", "List two clusters with all columns, as JSON."),
             ],
         };
 

@@ -22,7 +22,7 @@ internal sealed class PauseCommand : CtlCommand
             ],
             Examples =
             [
-                new CommandExample("pause batman --wait", "Pause, and wait until all members have applied the change."),
+                new CommandExample("pause demo --wait", "Pause, and wait until all members have applied the change."),
             ],
         };
 

@@ -31,9 +31,9 @@ internal sealed class PromoteClusterCommand : CtlCommand
             ],
             Examples =
             [
-                new CommandExample("promote-cluster batman", "Promote after the source cluster was demoted."),
+                new CommandExample("promote-cluster demo", "Promote after the source cluster was demoted."),
                 new CommandExample(
-                    "promote-cluster batman --accept-data-loss",
+                    "promote-cluster demo --accept-data-loss",
                     "Promote after the source cluster was lost."
                 ),
             ],

@@ -86,9 +86,9 @@ internal sealed class QueryCommand : CtlCommand
             ],
             Examples =
             [
-                new CommandExample("query batman -U postgres -c \"select now()\"", "Run a statement on the leader."),
+                new CommandExample("query demo -U postgres -c \"select now()\"", "Run a statement on the leader."),
                 new CommandExample(
-                    "query batman -r replica -U postgres --format json -f report.sql",
+                    "query demo -r replica -U postgres --format json -f report.sql",
                     "Run a file on a replica."
                 ),
             ],

@@ -44,7 +44,7 @@ internal sealed class ReinitCommand : CtlCommand
             ],
             Examples =
             [
-                new CommandExample("reinit batman n2 --wait", "Reinitialize n2 and wait until it has finished."),
+                new CommandExample("reinit demo node3 --wait", "Reinitialize node3 and wait until it has finished."),
             ],
         };
 

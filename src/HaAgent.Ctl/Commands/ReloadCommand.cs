@@ -26,7 +26,7 @@ internal sealed class ReloadCommand : CtlCommand
                 "The command fails if a member rejects its file, or if the file changes a setting in bootstrap.dcs "
                     + "that protects data, because only edit-config can apply that.",
             ],
-            Examples = [new CommandExample("reload batman n1", "Reload only n1.")],
+            Examples = [new CommandExample("reload demo node2", "Reload only node2.")],
         };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context)

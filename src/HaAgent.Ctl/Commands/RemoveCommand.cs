@@ -27,7 +27,7 @@ internal sealed class RemoveCommand : CtlCommand
                     + "PostgreSQL or its data. Stop the agents first, or they will recreate the keys. The "
                     + "confirmations cannot be skipped.",
             ],
-            Examples = [new CommandExample("remove batman", "Remove the cluster after up to three confirmations.")],
+            Examples = [new CommandExample("remove demo", "Remove the cluster after up to three confirmations.")],
         };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context)

@@ -77,14 +77,11 @@ internal sealed class RestartCommand : CtlCommand
             ],
             Examples =
             [
-                new CommandExample("restart batman --pending", "Restart the members that have a pending restart."),
+                new CommandExample("restart demo --pending", "Restart the members that have a pending restart."),
+                new CommandExample("restart demo -r replica --any --force", "Restart one random replica immediately."),
                 new CommandExample(
-                    "restart batman -r replica --any --force",
-                    "Restart one random replica immediately."
-                ),
-                new CommandExample(
-                    "restart batman n1 --scheduled 2030-01-01T03:00",
-                    "Schedule a restart of n1 at 03:00 local time."
+                    "restart demo node2 --scheduled 2030-01-01T03:00",
+                    "Schedule a restart of node2 at 03:00 local time."
                 ),
             ],
         };

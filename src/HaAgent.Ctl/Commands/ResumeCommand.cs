@@ -18,10 +18,7 @@ internal sealed class ResumeCommand : CtlCommand
             Details = ["The command ends the maintenance mode that pause started."],
             Examples =
             [
-                new CommandExample(
-                    "resume batman --wait",
-                    "Resume, and wait until all members have applied the change."
-                ),
+                new CommandExample("resume demo --wait", "Resume, and wait until all members have applied the change."),
             ],
         };
 

@@ -17,7 +17,7 @@ internal sealed class ShowConfigCommand : CtlCommand
         {
             Topic = CommandTopic.ClusterConfiguration,
             Details = ["The dynamic configuration is stored in the DCS and applies to all members."],
-            Examples = [new CommandExample("show-config batman", "Print the configuration as YAML.")],
+            Examples = [new CommandExample("show-config demo", "Print the configuration as YAML.")],
         };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context)

@@ -61,13 +61,13 @@ internal sealed class SwitchoverCommand : CtlCommand
             ],
             Examples =
             [
-                new CommandExample("switchover batman", "Switch over interactively."),
+                new CommandExample("switchover demo", "Switch over interactively."),
                 new CommandExample(
-                    "switchover batman --leader n0 --candidate n1 --force",
-                    "Switch over to n1 without prompts."
+                    "switchover demo --leader node1 --candidate node2 --force",
+                    "Switch over to node2 without prompts."
                 ),
-                new CommandExample("switchover batman --candidate n1 --dry-run", "Check a switchover to n1."),
-                new CommandExample("switchover batman --scheduled 2030-01-01T03:00+01:00", "Schedule a switchover."),
+                new CommandExample("switchover demo --candidate node2 --dry-run", "Check a switchover to node2."),
+                new CommandExample("switchover demo --scheduled 2030-01-01T03:00+01:00", "Schedule a switchover."),
             ],
         };
 

@@ -19,7 +19,7 @@ internal sealed class TopologyCommand : CtlCommand
             Details = ["The output is the same as for list, but each member appears below its upstream member."],
             Examples =
             [
-                new CommandExample("topology batman", "Show the leader, its replicas and any cascading replicas."),
+                new CommandExample("topology demo", "Show the leader, its replicas and any cascading replicas."),
             ],
         };
 

@@ -16,7 +16,7 @@ internal sealed class UndrainCommand : CtlCommand
         )
         {
             Topic = CommandTopic.MemberManagement,
-            Examples = [new CommandExample("undrain n1", "Use n1 again as soon as it has caught up.")],
+            Examples = [new CommandExample("undrain node2", "Use node2 again as soon as it has caught up.")],
         };
 
     public override Task RunAsync(ParsedArguments args, CtlContext context) =>

@@ -22,7 +22,7 @@ internal sealed class VersionCommand : CtlCommand
         {
             Topic = CommandTopic.Inspection,
             Details = ["Without any name, the command reads no configuration and contacts no member."],
-            Examples = [new CommandExample("version batman", "Show the agent and PostgreSQL versions of each member.")],
+            Examples = [new CommandExample("version demo", "Show the agent and PostgreSQL versions of each member.")],
         };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context)

@@ -38,8 +38,8 @@ internal sealed class WhyCommand : CtlCommand
             Examples =
             [
                 new CommandExample("why", "Explain the cluster named in the configuration file."),
-                new CommandExample("why n2", "Show why n2 would or would not be promoted."),
-                new CommandExample("why batman -f json", "Explain the cluster batman, as JSON."),
+                new CommandExample("why node3", "Show why node3 would or would not be promoted."),
+                new CommandExample("why demo -f json", "Explain the cluster demo, as JSON."),
             ],
         };
 
