@@ -29,10 +29,10 @@ internal static class EventText
             text.Append(culture, $"{Indent}election: {entry.Election}\n");
         }
 
-        if (entry.GapMs is { } gap)
+        if (entry.DescribeGap() is { } gap)
         {
             var phases = (entry.Phases ?? []).Select(phase => string.Create(culture, $"{phase.Name} {phase.Ms} ms"));
-            text.Append(culture, $"{Indent}no writes for {(entry.GapEstimated == true ? "about " : "")}{gap} ms")
+            text.Append(culture, $"{Indent}{gap}")
                 .Append(entry.Phases is null ? "" : ": ")
                 .AppendJoin(", ", phases)
                 .Append('\n');

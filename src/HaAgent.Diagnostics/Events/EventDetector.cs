@@ -112,7 +112,11 @@ internal sealed class EventDetector
                 break;
             case Decision.Exit exit when exit.Code != 0 || !exit.StopFirst:
                 var farewell = $"the agent is exiting: {view.Describe(exit.Reason)}";
-                _writer.Write(view, EventKinds.Agent, farewell, EventInitiator.ForRule(result.RuleId), exit.Code != 0);
+
+                // Only a signal, as from systemd, begins a shutdown.
+                var isSignaled = exit.Reason.Id is ReasonId.ShutdownComplete or ReasonId.ShutdownInPause;
+                var initiator = isSignaled ? EventInitiator.External : EventInitiator.ForRule(result.RuleId);
+                _writer.Write(view, EventKinds.Agent, farewell, initiator, exit.Code != 0);
                 break;
         }
     }

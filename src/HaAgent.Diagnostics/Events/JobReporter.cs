@@ -56,7 +56,7 @@ internal sealed class JobReporter(LocalEventWriter writer)
                     view,
                     EventKinds.Reinit,
                     $"the reinitialization failed: {FailureCause.Classify(view.LastJobError)}",
-                    _jobRule
+                    EventInitiator.ForOperator(_reinitOrigin.Operator, _reinitOrigin.Address)
                 );
                 break;
             case (JobSpec.BaseBackup backup, JobResult.Started):

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Core.State.Dcs;
 using HaAgent.Core.State.Election;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Events;
@@ -12,6 +13,13 @@ public static class LeaderChangeReport
 {
     /// <summary>A stop whose time is known to within this duration does not count as an estimate.</summary>
     private static readonly TimeSpan ExactnessLimit = TimeSpan.FromMilliseconds(500);
+
+    private enum GapAccuracy
+    {
+        Observed,
+        UpperBound,
+        Estimate,
+    }
 
     /// <summary>Returns the event with the message, the initiator and the phases that the findings support.</summary>
     public static ClusterEvent Complete(ClusterEvent draft, Takeover takeover, TakeoverFindings findings)
@@ -45,7 +53,8 @@ public static class LeaderChangeReport
         {
             Phases = phases,
             GapMs = phases.Sum(phase => phase.Ms),
-            GapEstimated = start.IsEstimated ? true : null,
+            GapEstimated = start.Accuracy == GapAccuracy.Observed ? null : true,
+            GapIsUpperBound = start.Accuracy == GapAccuracy.UpperBound ? true : null,
         };
     }
 
@@ -143,13 +152,14 @@ public static class LeaderChangeReport
     }
 
     /// <summary>Returns when the previous leader stopped accepting writes; null if nothing indicates it.</summary>
-    private static (Instant At, bool IsEstimated)? FindStart(Takeover takeover, TakeoverFindings findings)
+    private static (Instant At, GapAccuracy Accuracy)? FindStart(Takeover takeover, TakeoverFindings findings)
     {
         var lastWal = findings.LastWalAt;
         if (takeover.FailedProbes?.StartedAt is { } probedAt)
         {
             // The host still responded to the previous probe, so older WAL only shows that the cluster was idle.
-            return (KeepIfBetween(lastWal, probedAt - ExactnessLimit, takeover.At) ?? probedAt, true);
+            var respondedAt = probedAt - ExactnessLimit;
+            return (KeepIfBetween(lastWal, respondedAt, takeover.At) ?? respondedAt, GapAccuracy.UpperBound);
         }
 
         if (findings.Stop is { StoppedAt: { } stoppedAt } stop)
@@ -159,22 +169,35 @@ public static class LeaderChangeReport
             var commit = KeepIfBetween(findings.LastCommitAt, earliest, takeover.At);
             var wal = stop.IsFailure ? KeepIfBetween(lastWal, earliest, stop.DetectedAt) : null;
             var isEstimated = stop.IsFailure && stop.DetectedAt - earliest > ExactnessLimit;
-            return (new[] { commit, wal }.Max() ?? stoppedAt, isEstimated);
+            var lastWrite = new[] { commit, wal }.Max();
+            return isEstimated
+                ? (lastWrite ?? earliest, GapAccuracy.UpperBound)
+                : (lastWrite ?? stoppedAt, GapAccuracy.Observed);
         }
 
-        if (takeover.Loss is not { } loss)
+        return takeover.Loss is { } loss ? InferStart(takeover, loss, lastWal) : null;
+    }
+
+    /// <summary>Derives the start from the WAL and the lease of a previous leader that has given no account.</summary>
+    private static (Instant At, GapAccuracy Accuracy) InferStart(Takeover takeover, LeaderLoss loss, Instant? lastWal)
+    {
+        // Older WAL only shows that the cluster was idle.
+        var recentWal = KeepIfBetween(lastWal, loss.At - (takeover.LeaseExpiry * 3), takeover.At);
+        if (loss.Cause == LockEndCause.Released)
         {
-            return null;
+            // The last WAL may be the shutdown checkpoint, which comes after the last commit.
+            return (recentWal ?? loss.At, GapAccuracy.Estimate);
         }
 
-        // Older WAL only shows that the cluster was idle. The limit exceeds one lease, because an election in the DCS
-        // extends all leases.
-        if (lastWal is { } arrival && arrival >= loss.At - (takeover.LeaseExpiry * 3))
+        // An election or a restart of the DCS extends all leases. Without one, the expiry shows the last renewal, and
+        // the DCS deletes the key a moment after the expiry.
+        var renewedAt = loss.At - takeover.LeaseExpiry - ExactnessLimit;
+        if (takeover.DcsStableSince <= renewedAt - (takeover.LeaseExpiry / 2))
         {
-            return (arrival, true);
+            return (KeepIfBetween(lastWal, renewedAt, takeover.At) ?? renewedAt, GapAccuracy.UpperBound);
         }
 
-        return (loss.Cause == LockEndCause.Released ? loss.At : loss.At - takeover.LeaseExpiry, true);
+        return recentWal is { } arrival ? (arrival, GapAccuracy.UpperBound) : (renewedAt, GapAccuracy.Estimate);
     }
 
     private static Instant? KeepIfBetween(Instant? at, Instant earliest, Instant latest) =>

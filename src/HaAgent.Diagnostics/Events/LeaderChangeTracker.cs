@@ -31,6 +31,9 @@ internal sealed class LeaderChangeTracker(ServerStopTracker stops, ILogger logge
     private string? _election;
     private HostsProbed? _failedProbes;
 
+    /// <summary>The Raft term of the DCS, and since when it has been seen; null if it is unknown.</summary>
+    private (long Number, Instant Since)? _dcsTerm;
+
     /// <summary>The last leader key that this agent has seen.</summary>
     public LeaderKey? LastKey { get; private set; }
 
@@ -40,6 +43,12 @@ internal sealed class LeaderChangeTracker(ServerStopTracker stops, ILogger logge
     /// <summary>Examines one iteration of the HA loop, and returns the takeover that begins in it, if any.</summary>
     public Takeover? Update(NodeView view, RuleDecision result)
     {
+        var term = view.Cluster?.Mark.Voters?.Term;
+        if (term != _dcsTerm?.Number)
+        {
+            _dcsTerm = term is { } number ? (number, view.At) : null;
+        }
+
         var takeover = view.Cluster is { } cluster ? TrackLock(view, cluster) : null;
         takeover ??= DetectPromotionUnderKeptKey(view, result);
         _hasReadDcs |= view.Cluster is not null;
@@ -183,6 +192,7 @@ internal sealed class LeaderChangeTracker(ServerStopTracker stops, ILogger logge
             Rule = isElected ? _acquiringRule : null,
             Election = isElected ? _election : null,
             LeaseExpiry = view.LeaseExpiry,
+            DcsStableSince = _dcsTerm?.Since,
             Received = view.Position(),
             LastCommit = view.Sql()?.ReplayedAt,
             OwnStop = stops.LeaderStop,

@@ -167,13 +167,17 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
         var message = _restartOrigin is null
             ? $"PostgreSQL was restarted as {role} after a stop: {stop.Cause}"
             : $"PostgreSQL was restarted at an operator's request, and runs as {role}";
-        var gap = isPrimary ? view.At - stop.StoppedAt : null;
+
+        // The agent notices a failure, and the end of a recovery that it did not start, with some delay.
+        var stoppedAt = stop.IsFailure && stop.StoppedAt is { } at ? stop.NotBefore ?? at : stop.StoppedAt;
+        var gap = isPrimary ? view.At - stoppedAt : null;
+        bool? isUpperBound = gap is not null && stop.IsFailure ? true : null;
         var restart = writer.Create(view, EventKinds.Restart, message) with
         {
             Initiator = isSamePostmaster ? EventInitiator.Agent : _jobRule,
             GapMs = (long?)gap?.TotalMilliseconds,
-            // The agent notices a failure, and the end of a recovery that it did not start, with some delay.
-            GapEstimated = gap is not null && stop.IsFailure ? true : null,
+            GapEstimated = isUpperBound,
+            GapIsUpperBound = isUpperBound,
         };
         sink.Record(_restartOrigin is { } origin ? restart.WithOrigin(origin) : restart);
     }

@@ -19,6 +19,9 @@ internal sealed class SharedEventDetector(IEventSink sink, string scope, LeaderC
     private ConfigDocument? _config;
     private bool _isLeaderlessReported;
 
+    /// <summary>The rule by which this agent is replacing the configuration, and the version to replace.</summary>
+    private (string RuleId, DcsVersion Version)? _ownConfigWrite;
+
     public void Update(NodeView view, RuleDecision result)
     {
         if (view.Cluster is { } cluster)
@@ -34,6 +37,11 @@ internal sealed class SharedEventDetector(IEventSink sink, string scope, LeaderC
             ReportIfLeaderless(view);
         }
 
+        if (result.Decision is Decision.WriteConfig write)
+        {
+            _ownConfigWrite = (result.RuleId, write.Version);
+        }
+
         _lastCluster = view.Cluster;
         if (leader.Update(view, result) is { } takeover)
         {
@@ -45,12 +53,16 @@ internal sealed class SharedEventDetector(IEventSink sink, string scope, LeaderC
     {
         var term = takeover.HasKeptLock ? $"{view.Utc.UtcTicks}" : $"{takeover.Term} {leader.LastKey?.LeaseId}";
         var shared = Create(view, EventKinds.LeaderChange, $"{takeover.Leader} {term}", message: "", takeover.Previous);
+
+        // Only the winner of an election knows its rule. Without a note, a request has come from another program.
+        var isExternal =
+            takeover.Request is not null || !shared.Reporters.Any(member => member.Name == takeover.Leader);
         var draft = shared.Draft with
         {
             Member = takeover.Leader.Value,
             PreviousLeader = takeover.Previous?.Name.Value,
             Election = takeover.Election,
-            Initiator = takeover.Rule ?? EventInitiator.External,
+            Initiator = takeover.Rule ?? (isExternal ? EventInitiator.External : EventInitiator.Agent),
         };
         sink.Record(shared with { Draft = draft, Takeover = takeover, Request = takeover.RequestSearch });
     }
@@ -66,8 +78,14 @@ internal sealed class SharedEventDetector(IEventSink sink, string scope, LeaderC
         _config = config;
         if (old is not null)
         {
-            // Comparing and masking two large documents takes long enough to delay the renewal of the lease.
             var template = Create(view, EventKinds.ConfigChange, identity: "", message: "");
+            var initiator =
+                _ownConfigWrite is { } own && own.Version == old.Version
+                    ? EventInitiator.ForRule(own.RuleId)
+                    : EventInitiator.External;
+            template = template with { Draft = template.Draft with { Initiator = initiator } };
+
+            // Comparing and masking two large documents takes long enough to delay the renewal of the lease.
             sink.RecordLater(() => DescribeConfigChange(old, config, template, view.At));
         }
     }
@@ -111,7 +129,6 @@ internal sealed class SharedEventDetector(IEventSink sink, string scope, LeaderC
                 Id = EventIdentity.Create(scope, kind, $"{config.Version} {search.Subject}"),
                 Kind = kind,
                 Message = message,
-                Initiator = EventInitiator.External,
             };
             return template with { Draft = draft, Request = search };
         }

@@ -41,6 +41,11 @@ public sealed record Takeover(NodeName Leader, Member? Previous, Instant At)
     /// <summary>How long after its last renewal a lease expires.</summary>
     public TimeSpan LeaseExpiry { get; init; }
 
+    /// <summary>
+    /// Since when this member has seen the DCS available in one Raft term; null if the DCS does not show its term.
+    /// </summary>
+    public Instant? DcsStableSince { get; init; }
+
     /// <summary>The end of the WAL that this member has received from the previous leader.</summary>
     public Lsn Received { get; init; }
 

@@ -16,7 +16,7 @@ internal sealed class EventEndpoints(EventRecorder recorder) : IRestEndpoints
     {
         routes
             .MapGet("/events", Get)
-            .WithMetadata(AccessLevel.Public, new EndpointInput(Query: ["after", "since", "id", "limit"]))
+            .WithMetadata(AccessLevel.Public, new EndpointInput(Query: ["after", "since", "id", "kind", "limit"]))
             .DescribeJson("The event journal of this member", 400);
         routes
             .MapGet("/" + MemberNotes.Path, GetNotes)
@@ -65,7 +65,7 @@ internal sealed class EventEndpoints(EventRecorder recorder) : IRestEndpoints
         var afterText = target.GetParameter("after") ?? "0";
         var limitText = target.GetParameter("limit") ?? $"{int.MaxValue}";
         return Digits.TryParse(afterText, out long after) && Digits.TryParse(limitText, out int limit)
-            ? new EventQuery(after, since, target.GetParameter("id"), limit)
+            ? new EventQuery(after, since, target.GetParameter("id"), limit, target.GetParameter("kind"))
             : null;
     }
 }

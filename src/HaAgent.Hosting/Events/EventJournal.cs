@@ -332,19 +332,16 @@ internal sealed class EventJournal(EventJournalFile file, TimeProvider clock, IL
     }
 
     /// <summary>Keeps an event as its line of JSON, which is its most compact form.</summary>
-    private sealed record Entry(long Sequence, string Id, DateTimeOffset Time, bool IsKeptLonger, byte[] Line)
+    private sealed record Entry(long Sequence, string Id, DateTimeOffset Time, string Kind, byte[] Line)
     {
         public Entry(long sequence, ClusterEvent entry, byte[] line)
-            : this(
-                sequence,
-                entry.Id,
-                entry.Time,
-                entry.Kind is EventKinds.LeaderChange or EventKinds.EarlyTakeover,
-                line
-            ) { }
+            : this(sequence, entry.Id, entry.Time, entry.Kind, line) { }
+
+        public bool IsKeptLonger => Kind is EventKinds.LeaderChange or EventKinds.EarlyTakeover;
 
         public int Size => Line.Length + 1;
 
-        public bool Matches(EventQuery query) => Time >= query.Since && (query.Id is null || query.Id == Id);
+        public bool Matches(EventQuery query) =>
+            Time >= query.Since && (query.Id ?? Id) == Id && (query.Kind ?? Kind) == Kind;
     }
 }

@@ -7,5 +7,6 @@ internal sealed record EventQuery(
     long After = 0,
     DateTimeOffset Since = default,
     string? Id = null,
-    int Limit = int.MaxValue
+    int Limit = int.MaxValue,
+    string? Kind = null
 );

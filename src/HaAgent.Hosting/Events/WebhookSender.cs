@@ -227,13 +227,12 @@ internal sealed class WebhookSender : IDisposable
 
     private string CreateText(ClusterEvent entry)
     {
-        var about = entry.GapEstimated == true ? "about " : "";
         string?[] parts =
         [
             $"{_scope}/{entry.Member}: {entry.Message}",
             entry.Initiator is { Operator: null, Address: null } ? null : $"requested by {entry.Initiator}",
             entry.Reason is null ? null : $"reason: {entry.Reason}",
-            entry.GapMs is { } gap ? $"no writes for {about}{gap} ms" : null,
+            entry.DescribeGap(),
         ];
 
         // Slack treats text in angle brackets as a link or a mention.

@@ -50,8 +50,21 @@ public sealed record ClusterEvent
     /// <summary>True if the gap was inferred, for example from the last WAL or from the lease; else null.</summary>
     public bool? GapEstimated { get; init; }
 
+    /// <summary>True if the estimate begins at the last sign that writes worked, so it is not too short.</summary>
+    public bool? GapIsUpperBound { get; init; }
+
     /// <summary>The consecutive phases of a leader change, which add up to <see cref="GapMs"/>; else null.</summary>
     public ImmutableArray<EventPhase>? Phases { get; init; }
+
+    /// <summary>Returns a text such as <c>no writes for at most 900 ms</c>; null if no gap is known.</summary>
+    public string? DescribeGap() =>
+        this switch
+        {
+            { GapMs: null } => null,
+            { GapIsUpperBound: true } => $"no writes for at most {GapMs} ms",
+            { GapEstimated: true } => $"no writes for about {GapMs} ms",
+            _ => $"no writes for {GapMs} ms",
+        };
 
     /// <summary>Returns a copy that names the operator as the initiator.</summary>
     public ClusterEvent WithOrigin(RequestOrigin origin) =>

@@ -36,8 +36,11 @@ public sealed record EventInitiator
         this switch
         {
             { Rule: not null } => $"rule {Rule}",
-            // The name of a request from the web page ends with the browser's address.
+            // The name of a request from the web page ends with the browser's address. Address is then that of
+            // the agent that serves the page.
             { Operator: { } name } when name.EndsWith($", {Address})", StringComparison.Ordinal) => name,
+            { Operator: { } name, Address: not null } when name.Contains(" (web page, ", StringComparison.Ordinal) =>
+                $"{name} through {Address}",
             { Address: not null } => $"{Operator ?? Type} from {Address}",
             _ => Operator ?? Type,
         };

@@ -50,7 +50,10 @@ public sealed class EventDetectorTests : IEventSink, IDisposable
         Assert.Equal((cause, rejectedAt), (_stop!.Cause, _stop.StoppedAt));
 
         Step(Given.Primary());
-        Assert.Equal((EventKinds.Restart, 2000), (_events[^1].Kind, _events[^1].GapMs));
+        Assert.Equal(
+            (EventKinds.Restart, "no writes for at most 2250 ms"),
+            (_events[^1].Kind, _events[^1].DescribeGap())
+        );
         Assert.Null(_stop);
     }
 
@@ -367,6 +370,58 @@ public sealed class EventDetectorTests : IEventSink, IDisposable
     {
         ChangeLeader(LockEndCause.Expired, successor: "a");
         Assert.StartsWith("Warning 2014", Assert.Single(_log.Lines), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true, "agent")]
+    [InlineData(false, "external")]
+    public void BlamesAnotherProgramForElection_OnlyIfPatroniHasWon(bool runsHaAgent, string initiator)
+    {
+        Step(Given.Replica().WithLeader("a"));
+        Step(Given.Replica().WithLeaderLost(LockEndCause.Expired));
+        Step(
+            Given
+                .Replica()
+                .WithLeader("c")
+                .WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { RunsHaAgent = runsHaAgent })] })
+        );
+
+        Assert.Equal(initiator, _shared.Single(change => change.Takeover is not null).Draft.Initiator.Type);
+    }
+
+    [Fact]
+    public void NamesItsRule_WhenAgentHasReplacedConfiguration()
+    {
+        Step(WithConfig("""{"ttl":30}""", 1), new Decision.WriteConfig(new(1), ReasonId.ReplacingRolledBackConfig));
+        Step(WithConfig("""{"ttl":40}""", 2));
+        Step(WithConfig("""{"ttl":50}""", 3));
+
+        Assert.Equal(["rule T1", "external"], _shared.Select(change => change.Draft.Initiator.ToString()));
+    }
+
+    [Theory]
+    [InlineData(0, ReasonId.ShutdownComplete, "external")]
+    [InlineData(1, ReasonId.DuplicateMemberName, "rule T1")]
+    public void AttributesExitToItself_OnlyWithoutSignal(int code, ReasonId reason, string initiator)
+    {
+        Step(Given.Replica(), new Decision.Exit(code, StopFirst: false, reason));
+
+        Assert.Equal(initiator, _events[^1].Initiator.ToString());
+    }
+
+    [Fact]
+    public void NotesSinceWhenDcsHasKeptItsTerm()
+    {
+        Step(InTerm(Given.Replica().WithLeader("a"), 2));
+        Step(InTerm(Given.Replica().WithLeader("a"), 3));
+        var electedAt = _now;
+        Step(InTerm(Given.Replica().WithLeaderLost(LockEndCause.Expired), 3));
+        Step(InTerm(Given.Replica().WithLeader("c"), 3));
+
+        Assert.Equal(electedAt, _shared.Single(change => change.Takeover is not null).Takeover!.DcsStableSince);
+
+        static Given InTerm(Given given, long term) =>
+            given.WithCluster(c => c with { Mark = c.Mark with { Voters = DcsVoters.From([1], term) } });
     }
 
     public void Dispose() => _log.Dispose();

@@ -68,7 +68,7 @@ public class LeaderChangeReportTests
     [Theory]
     [InlineData(-27_000, PeerFailure.TimedOut, 27_100, "the host was lost or cut off")]
     [InlineData(-1_500, PeerFailure.Refused, 1_600, "its agent died while PostgreSQL kept running")]
-    [InlineData(-900_000, PeerFailure.Refused, 30_120, "its agent is not running")]
+    [InlineData(-900_000, PeerFailure.Refused, 30_620, "its agent is not running")]
     public void InfersCauseAndStart_WhenPreviousLeaderIsUnreachable(
         int lastWal,
         PeerFailure failure,
@@ -88,6 +88,21 @@ public class LeaderChangeReportTests
         Assert.Contains(cause, change.Message, StringComparison.Ordinal);
         Assert.Equal((gap, true), (change.GapMs, change.GapEstimated));
         Assert.Equal(gap - 120, change.Phases!.Value[0].Ms);
+    }
+
+    [Theory]
+    [InlineData(-56_000, -600_000, "at most 30620")] // The cluster was idle before the failure.
+    [InlineData(-21_000, -600_000, "at most 21100")]
+    [InlineData(-56_000, -31_000, "at most 56100")] // An election in the DCS has extended the lease.
+    [InlineData(-56_000, null, "at most 56100")]
+    [InlineData(-900_000, -31_000, "about 30620")]
+    public void StartsGapAtLastRenewal_UnlessLeaseMayHaveBeenExtended(int lastWal, int? stableSince, string gap)
+    {
+        var takeover = AfterExpiry with { DcsStableSince = stableSince is { } since ? At(since) : null };
+
+        var change = LeaderChangeReport.Complete(Draft, takeover, Promoted with { LastWalAt = At(lastWal) });
+
+        Assert.Equal($"no writes for {gap} ms", change.DescribeGap());
     }
 
     [Theory]
@@ -164,7 +179,7 @@ public class LeaderChangeReportTests
 
     [Theory]
     [InlineData("10.0.0.7", "bob (web page, 10.0.0.7)")]
-    [InlineData("10.0.0.1", "bob (web page, 10.0.0.7) from 10.0.0.1")]
+    [InlineData("10.0.0.1", "bob (web page, 10.0.0.7) through 10.0.0.1")]
     public void InitiatorDoesNotRepeatAddress(string address, string expected) =>
         Assert.Equal(expected, EventInitiator.ForOperator("bob (web page, 10.0.0.7)", address).ToString());
 
