@@ -147,6 +147,13 @@ public sealed record LocalConfiguration
             throw new ConfigurationException($"Node 'name' can't be set to '{SyncStandbyNamesSyntax.Placeholder}'");
         }
 
+        if (ValueParsers.GetText(root["name"]) is { } name && !new NodeName(name).IsValidApplicationName)
+        {
+            warnings.Add(
+                $"name: this member cannot be a synchronous standby, because {NodeName.ApplicationNameLimit}. A new member does not start with such a name."
+            );
+        }
+
         var resolved = ResolveSecrets(root, environment, schema, warnings);
         warnings.AddRange(DcsSections.FindWarnings(resolved).Concat(schema.FindWarnings(resolved)));
         return new LocalConfiguration(path, environment)

@@ -23,7 +23,10 @@ public static class MemberSchema
         AtStartup
     );
 
-    /// <summary>The name of this member. It must be unique in the cluster.</summary>
+    /// <summary>
+    /// The name of this member. It must be unique in the cluster. A new member needs up to 63 printable ASCII
+    /// characters, because no other name can be a synchronous standby.
+    /// </summary>
     public static readonly Setting<string> Name = Section.Required(
         "name",
         Identifier.Where(

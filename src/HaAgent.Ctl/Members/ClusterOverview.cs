@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using HaAgent.Ctl.Output;
+using HaAgent.Diagnostics.Explanations;
 using HaAgent.Diagnostics.Members;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
@@ -139,7 +140,8 @@ internal sealed class ClusterOverview
             // A member whose agent is down has no key. Only the slot that is retained for it remains.
             .. _cluster
                 .Status.RetainSlots.Except(_cluster.Members.Select(member => member.Name.ToSlotName()))
-                .Select(slot => $"{slot}: absent"),
+                .Select(new ClusterSurvey(_name, _cluster, HaSettings.Default, []).GetOwnerOfSlot)
+                .Select(name => $"{PrintableText.Escape(name)}: absent"),
             .. _members.Where(member => member.Problem != "").Select(Describe),
             .. Replicas
                 .Where(replica => !replica.Member.IsStreaming && !replica.Member.Tags.NoStream)

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using HaAgent.Core;
 using HaAgent.Model.Findings;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Model.Values;
 
@@ -9,6 +10,8 @@ namespace HaAgent.Diagnostics.Explanations;
 /// <summary>Explains what a cluster is doing and would do if its leader failed. The functions are pure.</summary>
 public static class ClusterExplainer
 {
+    private const string LastKnownPause = "The cluster was paused when the DCS was last read.";
+
     public static ClusterExplanation Explain(ClusterSurvey survey)
     {
         var forecast = FailoverForecast.Predict(survey);
@@ -47,7 +50,7 @@ public static class ClusterExplainer
     ) =>
         new ClusterExplanation
         {
-            Summary = SummarizeWithoutDcs(reports),
+            Summary = SummarizeWithoutDcs(reports) + (IsPaused(reports) ? $" {LastKnownPause}" : ""),
             Forecast = "No election can be predicted. A member that cannot reach the DCS is not promoted.",
             Health = Assessment.Create(
                 platform.Adapt(ClusterSources.ReadWithoutDcs(reports), scope),
@@ -61,6 +64,10 @@ public static class ClusterExplainer
     /// <remarks>A single response shows nothing, because that agent may never have seen the other members.</remarks>
     internal static bool ShowsNoPrimary(IReadOnlyList<MemberReport> reports) =>
         reports.Count > 1 && reports.All(report => report.Role is "replica" or "demoted" || report.State == "stopped");
+
+    /// <summary>Returns whether a member still applies a pause, which it remembers while the DCS is down.</summary>
+    internal static bool IsPaused(IReadOnlyList<MemberReport> reports) =>
+        reports.Any(report => report.Document.IsTrue("pause"));
 
     /// <summary>Returns a clause such as <c>b would be promoted</c>.</summary>
     internal static string DescribeSuccessors(ClusterSurvey survey, ImmutableArray<CandidateForecast> successors)
@@ -163,11 +170,27 @@ public static class ClusterExplainer
             (not null, _) => "standby leader",
             (_, SyncMode.Off) =>
                 "leader, with asynchronous replication: a failover can lose acknowledged commits, unless you turn on synchronous_mode",
+            _ when DescribeMissingStandby(survey) is { } consequence =>
+                $"leader, but has no synchronous standby, so {consequence}",
             _ when LocalCommits.Describe(survey) is { } cause =>
                 $"leader, but {cause}, so those commits do not wait for a standby",
             (_, SyncMode.Quorum) => "leader, with quorum commit",
             _ => "leader, with synchronous replication",
         };
+
+    /// <summary>Returns what happens to commits without a synchronous standby; null if there may be one.</summary>
+    private static string? DescribeMissingStandby(ClusterSurvey survey)
+    {
+        var leader = survey.GetReport(survey.Cluster.LeaderName);
+        if (!leader.RunsPrimary || leader.HasSynchronousStandby)
+        {
+            return null;
+        }
+
+        var requiresStandby = leader.Knowledge?.RequiresStandby
+            ?? (survey.Settings.Sync.IsStrict || survey.Cluster.Sync.Voters.Any());
+        return requiresStandby ? "commits wait" : "acknowledged commits may exist on this one host only";
+    }
 
     /// <param name="forecast">Null for the leader.</param>
     private static MemberExplanation ExplainMember(ClusterSurvey survey, NodeName name, CandidateForecast? forecast)

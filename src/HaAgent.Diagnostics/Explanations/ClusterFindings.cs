@@ -36,6 +36,7 @@ public static class ClusterFindings
             .. survey.Names.SelectMany(name => MemberFindings.Find(survey, name)),
             .. CheckDcsRecords(survey),
             .. CheckLeader(survey),
+            .. CheckNames(survey),
             .. FailoverFindings.Find(survey, failover),
             .. LocalCommits.Find(survey),
             .. EarlyTakeoverForecast.Find(survey),
@@ -70,10 +71,23 @@ public static class ClusterFindings
                 "Check that the DCS runs, and check the network and the DCS settings.",
                 command: null
             ),
+            .. CheckPauseWithoutDcs(reports),
             .. reports
                 .SelectMany(report => MemberFindings.FindInReport(scope, report, isLeader: primaries.Contains(report)))
                 .Where(finding => !IsRefuted(finding, reports)),
         ];
+    }
+
+    private static IEnumerable<Finding> CheckPauseWithoutDcs(IReadOnlyList<MemberReport> reports)
+    {
+        if (ClusterExplainer.IsPaused(reports))
+        {
+            yield return FindingCatalog.Paused.Warning(
+                "the cluster was paused when the DCS was last read, so it does not fail over",
+                "Restore the DCS, and resume the cluster after the maintenance.",
+                command: null
+            );
+        }
     }
 
     private static IEnumerable<Finding> CheckPrimariesWithoutDcs(
@@ -211,6 +225,17 @@ public static class ClusterFindings
             yield return finding.About(name);
         }
     }
+
+    private static IEnumerable<Finding> CheckNames(ClusterSurvey survey) =>
+        from member in survey.Cluster.Members
+        where survey.Settings is { Sync.IsOn: true, Standby: null } && member.Tags.AllowsSync
+        where !member.Name.IsValidApplicationName
+        let finding = FindingCatalog.NoSyncStandby.Warning(
+            $"the member cannot be a synchronous standby, because {NodeName.ApplicationNameLimit}",
+            "Stop its agent while it is a replica, change the setting name, and start the agent again.",
+            command: null
+        )
+        select finding.About(member.Name.Value);
 
     private static IEnumerable<Finding> CheckLeader(ClusterSurvey survey)
     {

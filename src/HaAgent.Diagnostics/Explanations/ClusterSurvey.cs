@@ -106,9 +106,24 @@ public sealed record ClusterSurvey(
             .. syncLeader,
             .. Cluster.Sync.Voters,
             .. Cluster.Failsafe?.Keys ?? [],
-            .. Cluster.Status.RetainSlots,
+            .. Cluster.Status.RetainSlots.Select(GetOwnerOfSlot),
         ];
         return named.ExceptBy(Names.Select(name => name.ToSlotName()), name => new NodeName(name).ToSlotName());
+    }
+
+    /// <summary>Returns the name of the member that uses a slot, or the slot's name if nothing remembers it.</summary>
+    public string GetOwnerOfSlot(string slot)
+    {
+        IEnumerable<string?> remembered =
+        [
+            .. Reports.SelectMany(report => report.Knowledge?.AbsentMembers ?? []),
+            .. Cluster.Status.Flushed.Keys,
+            .. Cluster.Failsafe?.Keys ?? [],
+            .. Cluster.Operations.State.Drained,
+            .. (Cluster.History ?? []).Select(line => line.NewLeader).Reverse(),
+            Cluster.Sync.Leader.Value,
+        ];
+        return remembered.FirstOrDefault(name => name is not null && new NodeName(name).ToSlotName() == slot) ?? slot;
     }
 
     public MemberReport GetReport(NodeName name) =>

@@ -50,6 +50,12 @@ public sealed record LocalKnowledge(
     /// <summary><see cref="SqlReading.Answered.LocalCommitTargets"/>; null without an SQL probe.</summary>
     public IReadOnlyList<string>? LocalCommitTargets { get; init; }
 
+    /// <summary>Whether <c>synchronous_standby_names</c> is not empty; null without an SQL probe.</summary>
+    public bool? RequiresStandby { get; init; }
+
+    /// <summary>The members that this member remembers, and whose keys were missing in its last snapshot.</summary>
+    public IReadOnlyList<string>? AbsentMembers { get; init; }
+
     /// <summary>Extracts the knowledge from a view. This is a pure function, which any thread may call.</summary>
     public static LocalKnowledge From(NodeView view, bool isLoopStalled)
     {
@@ -66,6 +72,13 @@ public sealed record LocalKnowledge(
         {
             IsFastExchangeSpent = Core.Rules.Sync.StalledStandbys.IsFastExchangeSpent(view),
             LocalCommitTargets = view.Sql()?.LocalCommitTargets,
+            RequiresStandby = view.Sql() is { } sql ? sql.SynchronousStandbyNames.Length > 0 : null,
+            AbsentMembers =
+            [
+                .. from known in view.State.Data.Record.KnownMembers
+                where view.State.Dcs.Last?.FindMember(known.Name) is null
+                select known.Name.Value,
+            ],
         };
     }
 

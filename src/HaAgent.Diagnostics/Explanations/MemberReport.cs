@@ -75,6 +75,10 @@ public sealed record MemberReport(NodeName Name, PeerResponse Response)
     public IEnumerable<string?> Standbys =>
         Document.GetItems("replication").Select(sender => sender.GetText("application_name"));
 
+    /// <summary>Whether a connected standby confirms this member's commits.</summary>
+    public bool HasSynchronousStandby =>
+        Document.GetItems("replication").Any(sender => sender.GetText("sync_state") is "sync" or "quorum");
+
     /// <summary>The version of PostgreSQL, such as <c>16.4</c> or <c>9.6.24</c>; null if it is not reported.</summary>
     public string? ServerVersion =>
         Document.GetInteger("server_version") switch

@@ -52,7 +52,15 @@ internal static class CauseLinks
             NotCandidate,
             NotChecked,
         ],
-        [MemberMissing] = [NoPrimary, NoFailoverCandidate, SlotRetainsWal, CommitsBlocked, NoSyncStandby],
+        [MemberMissing] =
+        [
+            NoPrimary,
+            NoFailoverCandidate,
+            SlotRetainsWal,
+            CommitsBlocked,
+            NoSyncStandby,
+            PeerUnreachable,
+        ],
         [ServerDown] =
         [
             NoPrimary,

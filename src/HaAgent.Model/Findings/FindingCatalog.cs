@@ -166,8 +166,9 @@ public static class FindingCatalog
     public static readonly FindingKind CommitsBlocked = Add("commits_blocked", Writes, Shared);
 
     /// <summary>
-    /// There are fewer synchronous standbys than <c>synchronous_node_count</c>, or a member cannot be one because
-    /// another replication connection uses its name as <c>application_name</c>.
+    /// There are fewer synchronous standbys than <c>synchronous_node_count</c>, or a member cannot be one, because
+    /// another replication connection uses its name as <c>application_name</c>, or because that name is not
+    /// <see href="docs/reference/settings.md#cluster-and-member">one that PostgreSQL keeps</see>.
     /// </summary>
     public static readonly FindingKind NoSyncStandby = Add("no_sync_standby", Failover, Shared);
 

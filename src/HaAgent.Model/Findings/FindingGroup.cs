@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using HaAgent.Model.Values;
 using Depth = (int NegatedEffectCount, int CatalogIndex);
 using Urgency = (bool IsSetupWarning, int StepsBelowCritical, HaAgent.Model.Findings.Question? CriticalQuestion);
 
@@ -100,5 +101,11 @@ public sealed record FindingGroup(ImmutableArray<Finding> Causes, ImmutableArray
         return (symptom.Member is { } member && Involves(cause, member)) || Involves(symptom, cause.Member);
     }
 
-    private static bool Involves(Finding finding, string member) => finding.Member == member || finding.Peer == member;
+    /// <remarks>A finding may know a member without a key only by the name of its slot.</remarks>
+    private static bool Involves(Finding finding, string member) =>
+        IsSameMember(finding.Member, member) || IsSameMember(finding.Peer, member);
+
+    private static bool IsSameMember(string? name, string other) =>
+        name is not null
+        && (name == other || name == new NodeName(other).ToSlotName() || other == new NodeName(name).ToSlotName());
 }

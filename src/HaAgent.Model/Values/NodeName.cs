@@ -7,8 +7,12 @@ namespace HaAgent.Model.Values;
 /// <remarks>Names are case-sensitive, except in the <c>/sync</c> key. The empty name means no member.</remarks>
 public readonly record struct NodeName(string Value)
 {
+    /// <summary>Why a name that fails <see cref="IsValidApplicationName"/> is unsuitable, as a clause.</summary>
+    public const string ApplicationNameLimit =
+        "PostgreSQL recognizes a standby only by a name of up to 63 printable ASCII characters";
+
     /// <summary>The longest identifier that PostgreSQL accepts (<c>NAMEDATALEN - 1</c>).</summary>
-    private const int MaxSlotNameLength = 63;
+    private const int MaxIdentifierLength = 63;
 
     public static readonly NodeName None = new("");
 
@@ -23,6 +27,13 @@ public readonly record struct NodeName(string Value)
     public static readonly NodeName Unreadable = new("n/a (unreadable)");
 
     public bool IsNone => string.IsNullOrEmpty(Value);
+
+    /// <summary>
+    /// Whether PostgreSQL keeps the name as an <c>application_name</c>. It alters any other, which then matches no
+    /// entry of <c>synchronous_standby_names</c>.
+    /// </summary>
+    public bool IsValidApplicationName =>
+        ToString().Length <= MaxIdentifierLength && !Value.AsSpan().ContainsAnyExceptInRange(' ', '~');
 
     public override string ToString() => Value ?? "";
 
@@ -52,6 +63,6 @@ public readonly record struct NodeName(string Value)
             }
         }
 
-        return slot.Length > MaxSlotNameLength ? slot.ToString(0, MaxSlotNameLength) : slot.ToString();
+        return slot.Length > MaxIdentifierLength ? slot.ToString(0, MaxIdentifierLength) : slot.ToString();
     }
 }

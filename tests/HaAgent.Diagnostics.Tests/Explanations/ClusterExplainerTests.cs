@@ -6,6 +6,7 @@ using HaAgent.Core.State.Sync;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Shared.Nodes;
 using static HaAgent.Shared.Nodes.SurveyBuilder;
@@ -106,6 +107,27 @@ public class ClusterExplainerTests
         Assert.Equal(["b"], explanation.Successors);
         Assert.Equal(MemberVerdict.Yields, explanation.Members[2].Verdict);
         Assert.Equal("failover_priority", Assert.Single(explanation.Members[2].FailedConditions).Condition);
+    }
+
+    [Theory]
+    [InlineData("sync", true, "with synchronous replication.")]
+    [InlineData("async", true, "has no synchronous standby, so commits wait.")]
+    [InlineData("async", false, "has no synchronous standby, so acknowledged commits may exist on this one host only.")]
+    public void SummarizesReplicationThatLeaderReports(string syncState, bool requiresStandby, string summary)
+    {
+        var leader = Given.Primary().WithSyncStandbys(0, "b");
+        var document = JsonInput.Parse($$"""{"replication": [{"sync_state": "{{syncState}}"}]}""");
+        var survey = Healthy(leader)
+            .WithKnowledgeOf(leader)
+            .WithReport("a", report =>
+                report with
+                {
+                    Document = document,
+                    Knowledge = report.Knowledge! with { RequiresStandby = requiresStandby },
+                }
+            );
+
+        Assert.EndsWith(summary, ClusterExplainer.Explain(survey).Summary, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Findings;
+using HaAgent.Model.Formats;
 using HaAgent.Model.Settings;
 using HaAgent.Shared.Nodes;
 using static HaAgent.Shared.Nodes.SurveyBuilder;
@@ -84,6 +85,58 @@ public class ClusterFindingsTests
 
         Assert.Contains(explanation.Health.Findings, finding => finding.Id == "no_primary");
         Assert.EndsWith("No member that responds runs as primary.", explanation.Summary, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void ReportsRememberedPause_WithoutDcs()
+    {
+        var paused = JsonInput.Parse("""{"pause": true}""");
+        var reports = Healthy().WithReport("b", report => report with { Document = paused }).Reports;
+
+        var explanation = ClusterExplainer.ExplainWithoutDcs("demo", "No quorum.", reports);
+
+        Assert.Contains(explanation.Health.Findings, finding => finding.Id == "paused");
+        Assert.EndsWith("paused when the DCS was last read.", explanation.Summary, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("Db-4.example", "Db-4.example")]
+    [InlineData("other", "db_4_example")]
+    public void CallsMissingMemberByItsName_IfAnotherRemembersIt(string remembered, string expected)
+    {
+        var leader = Given
+            .Primary()
+            .WithCluster(c => c with { Status = c.Status with { RetainSlots = ["db_4_example"] } });
+        var survey = Healthy(leader)
+            .WithKnowledgeOf(leader)
+            .WithReport("a", report =>
+                report with
+                {
+                    Knowledge = report.Knowledge! with { AbsentMembers = [remembered] },
+                }
+            );
+
+        Assert.Equal(expected, ClusterFindings.Find(survey).Single(finding => finding.Id == "member_missing").Member);
+    }
+
+    [Theory]
+    [InlineData("nœud", 1, true)]
+    [InlineData("a\tb", 1, true)]
+    [InlineData("x", 64, true)]
+    [InlineData("x", 63, false)]
+    [InlineData("Db-4.example, \"b\"", 1, false)]
+    public void ReportsNameThatPostgresAlters(string text, int repetitions, bool isReported)
+    {
+        var name = string.Concat(Enumerable.Repeat(text, repetitions));
+        var synchronous = Healthy(Given.Primary().WithSyncStandbys(0, "b"));
+
+        Assert.Equal(isReported, IsReported(synchronous));
+        Assert.False(IsReported(Healthy()));
+
+        bool IsReported(ClusterSurvey survey) =>
+            ClusterFindings
+                .Find(survey.WithMember("c", member => member with { Name = new(name) }))
+                .Any(finding => finding.Key == ("no_sync_standby", name));
     }
 
     private static IEnumerable<string> ListIds(ClusterSurvey survey) =>
