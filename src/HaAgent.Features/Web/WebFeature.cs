@@ -16,7 +16,7 @@ internal sealed class WebFeature : IAgentFeature
         services.AddSingleton<MonitorSources>();
         services.AddSingleton(provider => new WebService(
             provider.GetRequiredService<MonitorSources>(),
-            provider.GetRequiredService<RestService>().Started,
+            provider.GetRequiredService<RestService>().Prepared,
             provider.GetRequiredService<ILoggerFactory>()
         ));
         services.AddReloadable<WebService>();

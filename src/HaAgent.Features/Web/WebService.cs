@@ -17,7 +17,7 @@ namespace HaAgent.Features.Web;
 /// <summary>
 /// Starts, moves and stops the web page as the settings change. While the page is off, no other part of it exists.
 /// </summary>
-/// <param name="restApi">Completes when the REST API, whose TLS and access rules the page uses, is listening.</param>
+/// <param name="restApi">Completes when the REST API has the TLS settings and access rules that the page uses.</param>
 /// <remarks>The page runs in the background. Its failures are logged and retried, and never stop the agent.</remarks>
 internal sealed class WebService(MonitorSources sources, Task<RestApi> restApi, ILoggerFactory loggerFactory)
     : IReloadable,

@@ -28,7 +28,7 @@ internal sealed class RestApi : IAsyncDisposable
     private volatile RestApiOptions _options;
     private volatile AccessRules? _access;
     private RestApiOptions? _pendingMove;
-    private HttpServer? _listener;
+    private volatile HttpServer? _listener;
 
     private RestApi(IServiceProvider services, RestApiOptions options)
     {
@@ -76,7 +76,9 @@ internal sealed class RestApi : IAsyncDisposable
     public TlsAcceptor Tls => _tls;
 
     /// <summary>The access rules in force. The web page uses them too.</summary>
-    public AccessRules Access => _access!; // StartAsync has set them.
+    public AccessRules Access => _access!; // CreateAsync has set them.
+
+    public bool IsListening => _listener is not null;
 
     public int ConnectionCount => _listener?.ConnectionCount ?? 0;
 
@@ -85,11 +87,9 @@ internal sealed class RestApi : IAsyncDisposable
     /// </summary>
     public bool HasPendingMove => _pendingMove is not null;
 
-    /// <summary>Starts listening.</summary>
-    /// <exception cref="ConfigurationException">
-    /// The API cannot listen on <c>restapi.listen</c>, or a certificate file is unusable.
-    /// </exception>
-    public static async Task<RestApi> StartAsync(
+    /// <summary>Loads the TLS settings and the access rules.</summary>
+    /// <exception cref="ConfigurationException">A certificate file is unusable.</exception>
+    public static async Task<RestApi> CreateAsync(
         IServiceProvider services,
         RestApiOptions options,
         CancellationToken cancellationToken
@@ -100,7 +100,6 @@ internal sealed class RestApi : IAsyncDisposable
         {
             api._tls.ApplyOptions(options.Tls);
             api._access = await api.LoadAccessRulesAsync(options, cancellationToken);
-            api._listener = await api.ListenAsync(options, cancellationToken);
             return api;
         }
         catch (ConfigurationException)
@@ -109,6 +108,11 @@ internal sealed class RestApi : IAsyncDisposable
             throw;
         }
     }
+
+    /// <summary>Starts listening, unless the API listens already.</summary>
+    /// <exception cref="ConfigurationException">The API cannot listen on <c>restapi.listen</c>.</exception>
+    public async Task StartAsync(CancellationToken cancellationToken) =>
+        _listener ??= await ListenAsync(_options, cancellationToken);
 
     /// <summary>
     /// Applies changed settings and certificate files. If <c>restapi.listen</c> has changed, moves the listener. If the
@@ -143,7 +147,8 @@ internal sealed class RestApi : IAsyncDisposable
 
         _access = access;
         var hasNewAddress = (options.ListenHost, options.ListenPort) != (_options.ListenHost, _options.ListenPort);
-        _options = !hasNewAddress
+        var mustMove = hasNewAddress && IsListening;
+        _options = !mustMove
             ? options
             : options with
             {
@@ -151,7 +156,7 @@ internal sealed class RestApi : IAsyncDisposable
                 ListenPort = _options.ListenPort,
                 ConnectAddress = _options.ConnectAddress,
             };
-        _pendingMove = hasNewAddress ? options : null;
+        _pendingMove = mustMove ? options : null;
         await TryMoveAsync(cancellationToken);
     }
 

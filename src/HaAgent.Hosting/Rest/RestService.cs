@@ -23,15 +23,34 @@ internal sealed class RestService(IServiceProvider services, RestApiOptions opti
     private readonly ILogger _logger = services.GetRequiredService<ILoggerFactory>().CreateLogger("HaAgent.Rest");
     private readonly SemaphoreSlim _mutex = new(1, 1);
     private readonly CancellationTokenSource _disposing = new();
-    private readonly TaskCompletionSource<RestApi> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<RestApi> _prepared = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private RestApiOptions _options = options;
     private Task? _moveTask;
     private volatile RestApi? _api;
 
-    public bool IsListening => _api is not null;
+    public bool IsListening => _api is { IsListening: true };
 
-    /// <summary>Completes when the API is listening.</summary>
-    public Task<RestApi> Started => _started.Task;
+    /// <summary>Completes when the API has its TLS settings and access rules. It may not be listening yet.</summary>
+    public Task<RestApi> Prepared => _prepared.Task;
+
+    /// <summary>Loads the TLS settings and access rules, but does not listen.</summary>
+    public async Task TryPrepareAsync(CancellationToken cancellationToken)
+    {
+        await _mutex.WaitAsync(cancellationToken);
+        try
+        {
+            _api ??= await RestApi.CreateAsync(services, _options, cancellationToken);
+            _prepared.TrySetResult(_api);
+        }
+        catch (ConfigurationException)
+        {
+            // StartAsync meets the same error, and its caller knows whether that is fatal.
+        }
+        finally
+        {
+            _mutex.Release();
+        }
+    }
 
     /// <summary>Starts the API unless it is already listening.</summary>
     /// <exception cref="ConfigurationException">The API cannot listen, or a certificate file is unusable.</exception>
@@ -40,9 +59,10 @@ internal sealed class RestService(IServiceProvider services, RestApiOptions opti
         await _mutex.WaitAsync(cancellationToken);
         try
         {
-            _api ??= await RestApi.StartAsync(services, _options, cancellationToken);
+            _api ??= await RestApi.CreateAsync(services, _options, cancellationToken);
+            await _api.StartAsync(cancellationToken);
             Publish(_api);
-            _started.TrySetResult(_api);
+            _prepared.TrySetResult(_api);
         }
         finally
         {
@@ -89,7 +109,11 @@ internal sealed class RestService(IServiceProvider services, RestApiOptions opti
             if (_api is { } api)
             {
                 await api.ApplyAsync(options, cancellationToken);
-                Publish(api);
+                if (api.IsListening)
+                {
+                    Publish(api);
+                }
+
                 if (api.HasPendingMove)
                 {
                     _moveTask ??= RetryMoveAsync(api, _disposing.Token).Observe("moving the REST API", _logger);

@@ -14,7 +14,10 @@ namespace HaAgent.Hosting.Startup;
 /// backend must pass, and the file of a new member must have no mistake. If PostgreSQL is not running, the check also
 /// waits until the DCS is reachable.
 /// </summary>
-/// <param name="rest">The REST API. It is started early if the check for a duplicate name needs it.</param>
+/// <param name="rest">
+/// The REST API. It is started early if the check for a duplicate name needs it, and prepared during a wait for the
+/// DCS, so that the web page can report that wait.
+/// </param>
 internal sealed class ClusterJoinCheck(
     IAgentDcs dcs,
     JoinCheckRunner backendCheck,
@@ -36,7 +39,8 @@ internal sealed class ClusterJoinCheck(
     /// <returns>False if another agent uses this member's name. A running server is left running.</returns>
     /// <exception cref="ConfigurationException">
     /// The DCS rejects this agent's credentials, the check of the DCS backend refuses the node, no <c>/config</c>
-    /// resolves the <see cref="NewClusterObstacle"/>, or this is a new member whose file has a mistake.
+    /// resolves the <see cref="NewClusterObstacle"/>, or this is a new member whose file has a mistake or whose name
+    /// PostgreSQL would alter.
     /// </exception>
     /// <exception cref="OperationCanceledException"><paramref name="cancellationToken"/> was canceled.</exception>
     public async Task<bool> CanJoinAsync(CancellationToken cancellationToken)
@@ -93,14 +97,29 @@ internal sealed class ClusterJoinCheck(
             return await CanJoinWhileServerRunsAsync(cancellationToken);
         }
 
-        if (!Configuration.Mistakes.IsEmpty && NewMember.IsNew(Configuration.Name, postgres.Latest.Directory, cluster))
+        if (NewMember.IsNew(Configuration.Name, postgres.Latest.Directory, cluster))
+        {
+            CheckNewMember();
+        }
+
+        return !await IsNameTakenAsync(cancellationToken);
+    }
+
+    private void CheckNewMember()
+    {
+        if (!Configuration.Mistakes.IsEmpty)
         {
             throw new ConfigurationException(
                 "A new member does not start with a mistake in its configuration. Correct the file."
             ).WithCauses(Configuration.Mistakes);
         }
 
-        return !await IsNameTakenAsync(cancellationToken);
+        if (!Configuration.Name.IsValidApplicationName)
+        {
+            throw new ConfigurationException(
+                $"A new member does not start with this name, because {NodeName.ApplicationNameLimit}. Change the setting name."
+            );
+        }
     }
 
     /// <summary>Waits for the check for a duplicate name.</summary>
@@ -168,6 +187,7 @@ internal sealed class ClusterJoinCheck(
             var failure = dcs.LastFailure;
             HostLog.WaitingForDcs(context.Logger, dcs.Name, failure);
             context.Service.ReportProgress($"waiting on {dcs.Name} ({failure})", DcsTimeout);
+            await rest.TryPrepareAsync(cancellationToken);
         }
     }
 }

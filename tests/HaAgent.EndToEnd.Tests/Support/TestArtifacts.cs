@@ -28,10 +28,13 @@ internal static class TestArtifacts
     {
         lock (FileLock)
         {
-            Directory.CreateDirectory(OutputDirectory);
-            File.AppendAllText(Path.Combine(OutputDirectory, file), line + '\n');
+            File.AppendAllText(GetPath(file), line + '\n');
         }
     }
+
+    /// <summary>Returns the path at which to save a file, and creates its directory.</summary>
+    public static string GetPath(string file) =>
+        Path.Combine(Directory.CreateDirectory(OutputDirectory).FullName, file);
 
     /// <summary>Copies the log files of a cluster before its directory is deleted.</summary>
     public static void SaveLogs(TestCluster cluster) =>

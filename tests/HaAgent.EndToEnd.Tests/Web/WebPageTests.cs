@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
@@ -9,12 +8,9 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.Web;
 
 /// <summary>Uses the web page in Chromium, as an operator would.</summary>
-/// <remarks>Chromium aborts its requests with ERR_NETWORK_CHANGED when another test creates a network.</remarks>
 [Collection(nameof(NonParallel))]
-public sealed class WebPageTests : ClusterTestBase
+public sealed class WebPageTests : WebPageTestBase
 {
-    private const int PhoneWidth = 320;
-    private const int PhoneHeight = 568;
     private const string Markup = "<img src=x onerror=alert(1)>";
 
     [Fact]
@@ -39,7 +35,7 @@ public sealed class WebPageTests : ClusterTestBase
         await ShowMarkupAsTextAsync(browser);
 
         await Cluster.Dcs.KillAllAsync();
-        await browser.WaitForTextAsync(".banners", "The DCS is unavailable");
+        await browser.WaitForTextAsync(".banners", $"{host.Name} cannot reach ");
         await browser.WaitForTextAsync("#dcs.tone-critical", "dcs_unreachable");
         Assert.Empty(await browser.GetTextAsync("#standbys.tone-critical"));
         await browser.WaitForTextAsync("#action-switchover:disabled", "Switch");
@@ -91,13 +87,6 @@ public sealed class WebPageTests : ClusterTestBase
         Assert.Empty(await browser.GetTextAsync("#topology .role-leader .tone-good"));
         Assert.Equal(2, (await browser.GetTextAsync("main")).Split("default_transaction_read_only is on").Length);
     }
-
-    private static void SkipWithoutChromium() =>
-        Assert.SkipWhen(
-            RuntimeInformation.OSDescription.StartsWith("Ubuntu", StringComparison.Ordinal)
-                && !File.Exists("/usr/bin/chromium"),
-            "Ubuntu offers Chromium only as a snap, which cannot read the test's directory."
-        );
 
     /// <summary>Covers the verdicts without an open problem. A test cluster always has setup warnings.</summary>
     private static async Task AssertVerdictsAsync(BrowserPage browser)

@@ -107,6 +107,7 @@ public enum LogId
     FloatingIpRemoved = 7201,
     FloatingIpProblem = 7202,
     FloatingIpProblemEnded = 7203,
+    WebListening = 7600,
     Finding = 7700,
     OperationProgress = 7800,
 }

@@ -112,7 +112,8 @@ internal sealed class TestApiServer : IAsyncDisposable
         }
 
         var dependencies = services.BuildServiceProvider();
-        var api = await RestApi.StartAsync(dependencies, options ?? Options, TestContext.Current.CancellationToken);
+        var api = await RestApi.CreateAsync(dependencies, options ?? Options, TestContext.Current.CancellationToken);
+        await api.StartAsync(TestContext.Current.CancellationToken);
         return new TestApiServer(api, publishedStatus, dcs, postgres, requestQueue);
     }
 

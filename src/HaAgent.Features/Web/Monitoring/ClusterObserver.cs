@@ -41,7 +41,10 @@ internal sealed class ClusterObserver(MonitorSources sources, MemberClient clien
     {
         var current = sources.GetCluster();
         _lastCluster = current ?? _lastCluster ?? sources.Status.Latest?.LastCluster;
-        var cluster = _lastCluster ?? ClusterState.Empty with { Members = [sources.Self] };
+
+        // While the agent waits for the DCS at its start, its REST API does not listen.
+        var isWaitingAtStart = sources.Status.Latest is null;
+        var cluster = _lastCluster ?? ClusterState.Empty with { Members = isWaitingAtStart ? [] : [sources.Self] };
 
         // Only the published settings include the timing of the failover profile.
         var settings = sources.Status.Latest?.Settings ?? sources.Settings.Current;
@@ -52,14 +55,7 @@ internal sealed class ClusterObserver(MonitorSources sources, MemberClient clien
             member => GetPoller(member).RefreshAsync(member, cancellationToken),
             sources.Clock
         );
-        var why = current is null
-            ? ClusterExplainer.ExplainWithoutDcs(
-                sources.Identity.Scope,
-                $"{sources.Identity.Name} cannot reach the DCS.",
-                survey.Reports,
-                settings.Platform
-            )
-            : ClusterExplainer.Explain(survey);
+        var why = current is null ? ExplainWithoutDcs(survey) : ClusterExplainer.Explain(survey);
 
         ForgetDepartedMembers();
         var topology = new TopologyBuilder(survey).Build(_pollers.Values.Select(poller => poller.Member));
@@ -75,6 +71,7 @@ internal sealed class ClusterObserver(MonitorSources sources, MemberClient clien
             Scope = sources.Identity.Scope,
             ServedBy = sources.Identity.Name.Value,
             AgentVersion = ProductVersion.Current,
+            DcsName = sources.DcsName,
             IsDcsAvailable = current is not null,
             DcsLastSeen = sources.Status.Latest?.DcsLastSeen,
             IsPaused = settings.Pause,
@@ -109,6 +106,13 @@ internal sealed class ClusterObserver(MonitorSources sources, MemberClient clien
             where member.Name != cluster.LeaderName && member.ReplayLsn.IsKnown
             select (member.Name.Value, (long?)Math.Max(0, cluster.Status.Optime.AheadOf(member.ReplayLsn).Value));
         RecordLag(lags, sources.Clock.GetUtcNow());
+    }
+
+    private ClusterExplanation ExplainWithoutDcs(ClusterSurvey survey)
+    {
+        var error = $"{sources.Identity.Name} cannot reach {sources.DcsName}.";
+        var why = ClusterExplainer.ExplainWithoutDcs(survey.Scope, error, survey.Reports, survey.Settings.Platform);
+        return why with { Operations = [.. survey.Cluster.Operations.Describe()] };
     }
 
     private MemberPoller GetPoller(Member member)
@@ -158,7 +162,7 @@ internal sealed class ClusterObserver(MonitorSources sources, MemberClient clien
         _mergedPages = pages;
         _journalVersion = now.ToUnixTimeMilliseconds();
         _journal = new MergedJournal(
-            [.. EventPage.Merge(pages).TakeLast(MemberPoller.MaxEvents)],
+            MemberPoller.MergeNewest(pages),
             [
                 .. from journal in journals
                 where journal.Page.Problem is not null

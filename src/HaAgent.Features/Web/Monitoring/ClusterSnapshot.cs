@@ -20,7 +20,10 @@ internal sealed record ClusterSnapshot
     public required string ServedBy { get; init; }
     public required string AgentVersion { get; init; }
 
-    /// <summary>If false, the roles and the configuration are those of <see cref="DcsLastSeen"/>.</summary>
+    /// <summary>The kind of the DCS, such as <c>etcd</c>.</summary>
+    public required string DcsName { get; init; }
+
+    /// <summary>If false, everything that comes from the DCS is as it was at <see cref="DcsLastSeen"/>.</summary>
     public required bool IsDcsAvailable { get; init; }
     public DateTimeOffset? DcsLastSeen { get; init; }
     public required bool IsPaused { get; init; }

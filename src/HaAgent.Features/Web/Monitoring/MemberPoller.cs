@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using HaAgent.Diagnostics.Events;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Model.Cluster;
+using HaAgent.Model.Events;
 using HaAgent.Model.Values;
 using HaAgent.Platform.Http;
 using HaAgent.Platform.Threading;
@@ -13,7 +14,10 @@ namespace HaAgent.Features.Web.Monitoring;
 internal sealed class MemberPoller(Member member, MemberClient client, TimeProvider clock)
 {
     /// <summary>The number of events that the page keeps of each member, and shows of the whole cluster.</summary>
-    public const int MaxEvents = 200;
+    private const int MaxEvents = 200;
+
+    /// <summary>The number of leader changes that stay, however many other events follow them.</summary>
+    private const int MaxLeaderChanges = 20;
 
     /// <summary>How long a snapshot waits for a member that has a recent report.</summary>
     private static readonly TimeSpan MaxSnapshotDelay = TimeSpan.FromMilliseconds(250);
@@ -33,6 +37,17 @@ internal sealed class MemberPoller(Member member, MemberClient client, TimeProvi
 
     /// <summary>The member's newest events. The instance is replaced only when they change.</summary>
     public EventPage Journal => _journal;
+
+    /// <summary>Merges journals, and keeps the newest events and the newest leader changes, oldest first.</summary>
+    public static ImmutableArray<ClusterEvent> MergeNewest(IEnumerable<EventPage> pages)
+    {
+        var events = EventPage.Merge(pages);
+        var changes = events.Where(entry => entry.Kind == EventKinds.LeaderChange).TakeLast(MaxLeaderChanges);
+        return
+        [
+            .. changes.Concat(events.TakeLast(MaxEvents)).DistinctBy(entry => entry.Id).OrderBy(entry => entry.Time),
+        ];
+    }
 
     public void NoteListed(Member current)
     {
@@ -82,14 +97,26 @@ internal sealed class MemberPoller(Member member, MemberClient client, TimeProvi
     private async Task ReadNewEventsAsync(Member current)
     {
         var after = _cursor is { } cursor ? $"&after={cursor}" : "";
-        var endpoint = $"{EventPage.Path}?limit={MaxEvents}{after}";
-        var answer = await client.GetAsync(current, endpoint, MemberReport.Timeout, CancellationToken.None);
-        var page = EventPage.Parse(answer.Text);
+        var page = await ReadEventsAsync(current, $"limit={MaxEvents}{after}");
+        if (page is { Events.Length: MaxEvents })
+        {
+            // The limit may have cut off leader changes. If they cannot be read, the next poll repeats both requests.
+            var changes = await ReadEventsAsync(current, $"kind={EventKinds.LeaderChange}&limit={MaxLeaderChanges}");
+            page = changes is null ? null : page with { Events = changes.Events.AddRange(page.Events) };
+        }
+
         _cursor = page?.Cursor;
         if (page is not null && (!page.Events.IsEmpty || page.Problem != _journal.Problem))
         {
-            _journal = page with { Events = EventPage.Merge([page, _journal]).TakeLast(MaxEvents).ToImmutableArray() };
+            _journal = page with { Events = MergeNewest([page, _journal]) };
         }
+    }
+
+    private async Task<EventPage?> ReadEventsAsync(Member current, string query)
+    {
+        var endpoint = $"{EventPage.Path}?{query}";
+        var answer = await client.GetAsync(current, endpoint, MemberReport.Timeout, CancellationToken.None);
+        return EventPage.Parse(answer.Text);
     }
 
     private sealed record PolledReport(MemberReport Report, Instant ReceivedAt);

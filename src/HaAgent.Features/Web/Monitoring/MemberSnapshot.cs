@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace HaAgent.Features.Web.Monitoring;
 
 /// <summary>One member in the topology. A null value is unknown.</summary>
@@ -29,4 +31,10 @@ internal sealed record MemberSnapshot
     /// <summary>The bytes of the leader's WAL that this member has not replayed.</summary>
     public long? ReplayLagBytes { get; init; }
     public bool IsRestartPending { get; init; }
+
+    /// <summary>The time of the scheduled restart; null if there is none.</summary>
+    public DateTimeOffset? ScheduledRestart { get; init; }
+
+    /// <summary>The published tags, each as <c>name: value</c>, or as its name if the value is true.</summary>
+    public ImmutableArray<string> Tags { get; init; } = [];
 }

@@ -1,3 +1,4 @@
+using HaAgent.Dcs.Contracts;
 using HaAgent.Model.Cluster;
 using HaAgent.Runtime.Ports;
 using HaAgent.Runtime.Status;
@@ -14,6 +15,9 @@ internal sealed record MonitorSources(
     TimeProvider Clock
 )
 {
+    /// <summary>The kind of the DCS, such as <c>etcd</c>.</summary>
+    public string DcsName => (Dcs as IAgentDcs)?.Name ?? "the DCS";
+
     /// <summary>This member, with the URL at which its REST API is listening now.</summary>
     public Member Self => new() { Name = Identity.Name, ApiUrl = Settings.Current.ApiUrl ?? Identity.ApiUrl };
 

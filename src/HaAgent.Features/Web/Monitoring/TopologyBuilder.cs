@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using System.Globalization;
+using System.Text.Json;
 using HaAgent.Diagnostics.Explanations;
 using HaAgent.Diagnostics.Members;
 using HaAgent.Model.Cluster;
@@ -32,8 +34,22 @@ internal sealed class TopologyBuilder(ClusterSurvey survey)
             Timeline = report?.Document.GetTimeline("timeline") is { IsKnown: true } timeline ? timeline.Value : null,
             ReplayLagBytes = listed.IsLeader ? null : GetReplayLag(report),
             IsRestartPending = report is not null && member.PendingRestart,
+            ScheduledRestart = report is null ? null : ReadScheduledRestart(listed.Record),
+            Tags = [.. listed.Record.GetFields("tags").Select(DescribeTag)],
         };
     }
+
+    private static DateTimeOffset? ReadScheduledRestart(JsonElement record) =>
+        DateTimeOffset.TryParse(
+            record.GetText("scheduled_restart", "schedule"),
+            CultureInfo.InvariantCulture,
+            out var at
+        )
+            ? at
+            : null;
+
+    private static string DescribeTag(JsonProperty tag) =>
+        PrintableText.Excerpt(tag.Value.ValueKind == JsonValueKind.True ? tag.Name : $"{tag.Name}: {tag.Value}");
 
     /// <remarks>The members are polled at slightly different times, so a standby can appear to be ahead.</remarks>
     private long? GetReplayLag(MemberReport? report) =>

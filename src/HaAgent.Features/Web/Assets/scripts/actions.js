@@ -5,9 +5,14 @@
 //   step     "checking", "ready", "running" or "done"
 //   preview  the dry run; null until it has arrived
 //   message  the result or an error, as { tone, text }; null if there is none
+//
+// When the dialog of a running or finished action is closed, the action moves to state.outcomes.
 
 import { describeFailure, getJson, postAction } from "./api.js";
 import { state, update } from "./store.js";
+
+/** Matches lags, ages and LSNs, which change all the time. Digits in a name, as in "node-2", do not match. */
+const MEASUREMENT = /(?<=^|[ (])\d[\d.,/A-F]*( (bytes?|[kMGT]?B|ms|s|min|h))?(?=$|[ ,.;:)])/g;
 
 /** Opens the dialog, or repeats its dry run. */
 export async function previewAction(name, member = null) {
@@ -24,23 +29,55 @@ export async function previewAction(name, member = null) {
 export async function confirmAction(reason, credentials) {
   const action = { ...state.action, step: "running", message: null };
   update({ action });
-  const body = { leader: action.preview.leader, member: action.member, reason };
-  const { status, text } = await postAction(action.name, body, credentials);
-  if (status === 401) {
-    advance(action, { step: "ready", message: { tone: "critical", text: "The user name or the password is wrong." } });
-    return;
-  }
-
-  advance(action, { step: "done", message: { tone: status === 200 ? "good" : "critical", text } });
+  advance(action, await checkAndSend(action, reason, credentials));
 }
 
 export function closeAction() {
-  update({ action: null });
+  const { action, outcomes } = state;
+  const isKept = action?.step === "running" || action?.step === "done";
+  update({ action: null, outcomes: isKept ? [...outcomes, action] : outcomes });
 }
 
-/** Ignores a response that arrives after the operator has closed the dialog or chosen another member. */
-function advance(action, changes) {
-  if (state.action === action) {
-    update({ action: { ...action, ...changes } });
+export function dismissOutcome(outcome) {
+  update({ outcomes: state.outcomes.filter((other) => other !== outcome) });
+}
+
+/** Repeats the dry run, because the dialog may have been open for long. Returns the changes to the action. */
+async function checkAndSend({ name, member: chosen, preview: confirmed }, reason, credentials) {
+  // The operator has confirmed a plan that names the best candidate, so no other one may be promoted.
+  const { successors } = confirmed.result;
+  const member = chosen ?? (successors.length === 1 ? successors[0] : null);
+  let preview;
+  try {
+    preview = await getJson(`actions/${name}`, { member });
+  } catch (error) {
+    const text = `Nothing was done, because the plan could not be checked again. ${describeFailure(error)}`;
+    return { step: "ready", message: { tone: "critical", text } };
   }
+
+  // The passed checks for a named candidate are worded differently from those for the best one.
+  const isCompared = ({ status }) => status !== "ok" || member === chosen;
+  if (describePlan(preview, isCompared) !== describePlan(confirmed, isCompared)) {
+    const text = "Nothing was done, because the cluster has changed since the dry run. Review the new plan.";
+    return { step: "ready", member, preview, message: { tone: "warning", text } };
+  }
+
+  const { status, text } = await postAction(name, { leader: preview.leader, member, reason }, credentials);
+  if (status === 401) {
+    const refusal = "Nothing was done, because the user name or the password is wrong.";
+    return { step: "ready", message: { tone: "critical", text: refusal } };
+  }
+
+  return { step: "done", message: { tone: status === 200 ? "good" : "critical", text } };
+}
+
+function describePlan({ leader, result }, isCompared) {
+  const texts = [result.summary, ...result.steps, ...result.checks.filter(isCompared).map(({ text }) => text)];
+  return JSON.stringify([leader, result.would_succeed, ...texts.map((text) => text.replace(MEASUREMENT, ""))]);
+}
+
+/** Ignores a dry run that arrives after the operator has closed the dialog or chosen another member. */
+function advance(action, changes) {
+  const replace = (current) => (current === action ? { ...action, ...changes } : current);
+  update({ action: replace(state.action), outcomes: state.outcomes.map(replace) });
 }

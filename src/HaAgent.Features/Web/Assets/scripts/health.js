@@ -16,6 +16,10 @@ export function getVerdict(state) {
     return { tone: "good", text: "Healthy" };
   }
 
+  if (state.cluster.is_dcs_available === false && !state.cluster.dcs_last_seen) {
+    return { tone: "critical", text: "The DCS cannot be reached" };
+  }
+
   // Without the DCS, this member may be the one that is cut off, so it cannot prove that there is no primary.
   const noPrimary = listFindings(state.cluster).find(({ id }) => id === "no_primary");
   if (noPrimary) {

@@ -26,6 +26,8 @@ export const state = {
   copiedCommand: null,
   /** The action in the open dialog, as actions.js describes it; null if the dialog is closed. */
   action: null,
+  /** The confirmed actions whose dialogs have been closed, until the operator dismisses their results. */
+  outcomes: [],
 };
 
 let listener = () => {};

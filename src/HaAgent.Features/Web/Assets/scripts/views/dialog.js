@@ -1,7 +1,7 @@
 // The dialog that shows the dry run of an action and asks for its confirmation.
 
 import { html, nothing } from "../../vendor/lit-html.js";
-import { closeAction, confirmAction, previewAction } from "../actions.js";
+import { closeAction, confirmAction, dismissOutcome, previewAction } from "../actions.js";
 import { formatRole } from "../format.js";
 import { icon } from "./icons.js";
 import { notice } from "./parts.js";
@@ -24,6 +24,21 @@ let revealedMessage = null;
 export function actionDialog(state) {
   return html`
     <dialog aria-labelledby="dialog-title" @close=${closeAction}>${state.action ? form(state) : nothing}</dialog>`;
+}
+
+/** The progress or the result of each action whose dialog has been closed. */
+export function outcomeNotices({ outcomes }) {
+  return outcomes.map((outcome) => {
+    const { name, member, message } = outcome;
+    const { tone, text } = message ?? { tone: "accent", text: "In progress…" };
+    const dismiss = html`<button type="button" class="button" @click=${() => dismissOutcome(outcome)}>Dismiss</button>`;
+    return html`
+      <div class="notice outcome tone-${tone}">
+        ${icon(message ? tone : name)}
+        <p><strong>${ACTIONS[name].title}${member ? ` (${member})` : ""}:</strong> ${text}</p>
+        ${message ? dismiss : nothing}
+      </div>`;
+  });
 }
 
 /** Opens or closes the dialog. The browser then keeps the keyboard focus inside it, and restores it afterwards. */

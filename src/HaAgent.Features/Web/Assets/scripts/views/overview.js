@@ -25,28 +25,40 @@ const ANSWERS = {
 export function banners(state) {
   const { cluster } = state;
   if (isStale(state)) {
-    return notice("critical", html`
+    return outdatedBanner(html`
       <strong>This page is stale.</strong> ${state.connectionError} The data is from ${formatTime(cluster.time)}
       <span aria-hidden="true">(${formatAge(dataAgeMs(state))} ago)</span>. The page keeps trying to reach
       ${cluster.served_by}, and the page of another member may be current.`, "warning");
   }
 
+  const label = cluster.is_dcs_available ? nothing : html`<strong>Last known:</strong> `;
   return [
     cluster.is_dcs_available ? nothing : dcsBanner(cluster),
-    cluster.scheduled_switchover ? scheduleBanner(cluster.scheduled_switchover) : nothing,
-    cluster.why.operations.map((text) => notice("accent", html`<strong>Operation:</strong> ${text}.`, "restart")),
+    listStandingOrders(cluster).map(([iconName, text]) => notice("accent", html`${label}${text}`, iconName)),
   ];
 }
 
-function scheduleBanner(time) {
-  return notice("accent", `A switchover is scheduled for ${formatDate(time)}, ${formatTime(time)}.`, "switchover");
+/** Returns what operators have requested and is still in force, each as [icon, text]. */
+function listStandingOrders({ is_paused: isPaused, scheduled_switchover: switchover, members, why }) {
+  const when = (time) => `${formatDate(time)}, ${formatTime(time)}`;
+  return [
+    ...(isPaused ? [["pause", "The cluster is paused, so it does not fail over."]] : []),
+    ...(switchover ? [["switchover", `A switchover is scheduled for ${when(switchover)}.`]] : []),
+    ...members.filter((member) => member.scheduled_restart)
+      .map(({ name, scheduled_restart: time }) => ["restart", `A restart of ${name} is scheduled for ${when(time)}.`]),
+    ...why.operations.map((text) => ["restart", `Operation: ${text}.`]),
+  ];
 }
 
-function dcsBanner({ served_by: servedBy, dcs_last_seen: lastSeen }) {
+function dcsBanner({ served_by: servedBy, dcs_name: dcs, dcs_last_seen: lastSeen }) {
   const detail = lastSeen
     ? `The roles and the configuration are those of ${formatTime(lastSeen)}. The states of the members are current.`
-    : "This agent has not read it since it started.";
-  return notice("critical", html`<strong>The DCS is unavailable from ${servedBy}.</strong> ${detail}`);
+    : "Its agent has not read the DCS since it started, so it does not know the other members.";
+  return outdatedBanner(html`<strong>${servedBy} cannot reach ${dcs}.</strong> ${detail}`);
+}
+
+function outdatedBanner(content, iconName) {
+  return html`<div class="outdated">${notice("critical", content, iconName)}</div>`;
 }
 
 export function overview(state) {
@@ -116,6 +128,10 @@ function describeStandbys(cluster) {
   const faults = standbys.flatMap(({ name }) => listFaults(cluster, name));
   if (faults.length > 0) {
     return { tone: getWorstTone(faults), text: `problems on ${listDistinct(faults, "member").join(", ")}` };
+  }
+
+  if (cluster.members.length === 0) {
+    return { tone: "unknown", text: UNKNOWN };
   }
 
   const streaming = standbys.filter(({ state }) => state === "streaming").length;

@@ -4,7 +4,7 @@ import { html, nothing } from "../../vendor/lit-html.js";
 import { getVerdict } from "../health.js";
 import { isStale } from "../store.js";
 import { configPanel } from "./config.js";
-import { actionDialog } from "./dialog.js";
+import { actionDialog, outcomeNotices } from "./dialog.js";
 import { eventsPanel } from "./events.js";
 import { header } from "./header.js";
 import { lagPanel } from "./lag.js";
@@ -29,7 +29,7 @@ export function pageTitle(state) {
 
 function content(state) {
   return html`
-    <div class="banners" role="alert">${banners(state)}</div>
+    <div class="banners" role="alert">${banners(state)}${outcomeNotices(state)}</div>
     <div class="dashboard ${isStale(state) ? "stale" : ""}">
       ${overview(state)}
       ${problemsPanel(state)}

@@ -47,9 +47,10 @@ export function describeInitiator({ type, rule, operator, address }) {
     return "observed by the agent";
   }
 
-  // The name of a request from this page ends with the browser's address.
-  const name = operator ?? (type === "external" ? "another program" : type);
-  return address && !name.endsWith(`, ${address})`) ? `by ${name} from ${address}` : `by ${name}`;
+  // The name of a request from this page ends with the browser's address. The other address is the serving agent's.
+  const name = operator ?? (type === "external" ? "another program" : "an operator");
+  const preposition = name.includes(" (web page, ") ? "through" : "from";
+  return address && !name.endsWith(`, ${address})`) ? `by ${name} ${preposition} ${address}` : `by ${name}`;
 }
 
 export function phaseChart(phases) {
@@ -67,11 +68,13 @@ export function phaseChart(phases) {
   return html`<table class="phases" aria-label="Phases of the leader change"><tbody>${phases.map(row)}</tbody></table>`;
 }
 
-function gap({ gap_ms: milliseconds, gap_estimated: isEstimated }) {
+function gap({ gap_ms: milliseconds, gap_estimated: isEstimated, gap_is_upper_bound: isUpperBound }) {
+  const qualifier = isUpperBound ? "at most" : "about";
   return html`
     <p class="gap">
+      ${isEstimated ? html`<span class="muted small">${qualifier}</span>` : nothing}
       <span class="figure-value">${formatMilliseconds(milliseconds)}</span>
-      <span class="muted small">without writes${isEstimated ? " (estimated)" : ""}</span>
+      <span class="muted small">without writes</span>
     </p>`;
 }
 

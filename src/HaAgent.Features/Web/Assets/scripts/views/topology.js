@@ -94,7 +94,12 @@ function node(member) {
         ${lag ? html`<span class="muted small">${lag}</span>` : nothing}
         ${member.agent?.startsWith("Patroni") ? badge("neutral", member.agent) : nothing}
       </p>
+      ${member.tags.length > 0 ? html`<p class="node-tags">${member.tags.map(tag)}</p>` : nothing}
     </div>`;
+}
+
+function tag(text) {
+  return html`<span class="tag">${text}</span>`;
 }
 
 function stateBadge(member) {
