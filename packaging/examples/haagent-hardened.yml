@@ -1,6 +1,6 @@
 # One node of a three-node cluster, with TLS on every connection and no passwords in this file. See
 # docs/configure/security.md.
-scope: batman
+scope: demo
 namespace: /service/
 name: node1
 
@@ -30,7 +30,7 @@ etcd3:
   cacert: /etc/haagent/tls/ca.crt
   cert: /etc/haagent/tls/node.crt
   key: /etc/haagent/tls/node.key
-  username: batman
+  username: demo
   password_credential: etcd-password
 
 bootstrap:
@@ -48,8 +48,8 @@ bootstrap:
 postgresql:
   listen: 10.0.0.1:5432
   connect_address: 10.0.0.1:5432
-  data_dir: /var/lib/postgresql/15/batman
-  bin_dir: /usr/lib/postgresql/15/bin
+  data_dir: /var/lib/postgresql/demo/data
+  bin_dir: /usr/lib/postgresql/17/bin
   use_unix_socket: true
   authentication:
     superuser:

@@ -1,6 +1,6 @@
 # Configuration of one node in a three-node cluster. This file also works with Patroni.
 # Replace each password, for example with the output of "openssl rand -hex 16".
-scope: batman
+scope: demo
 namespace: /service/
 name: node1
 
@@ -44,8 +44,8 @@ bootstrap:
 postgresql:
   listen: 10.0.0.1:5432
   connect_address: 10.0.0.1:5432
-  data_dir: /var/lib/postgresql/15/batman
-  bin_dir: /usr/lib/postgresql/15/bin
+  data_dir: /var/lib/postgresql/demo/data
+  bin_dir: /usr/lib/postgresql/17/bin
   authentication:
     superuser:
       username: postgres

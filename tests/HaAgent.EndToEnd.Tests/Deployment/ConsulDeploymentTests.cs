@@ -24,6 +24,7 @@ public class ConsulDeploymentTests : ClusterTestBase
         var first = await StartAsync(
             new ClusterOptions
             {
+                Scope = "demo",
                 Nodes = 2,
                 TtlSeconds = 60, // A restart in place must fit into the lease, also on a loaded machine.
                 SharedDcs = consul,
@@ -46,12 +47,12 @@ public class ConsulDeploymentTests : ClusterTestBase
         await WaitForDnsAsync("replica", first);
 
         Assert.Equal(0, await first.StopAsync(LongTimeout));
-        Assert.Empty(await Agent.ResolvePortsAsync("replica.batman.service.consul"));
+        Assert.Empty(await Agent.ResolvePortsAsync("replica.demo.service.consul"));
 
         // Without access to the keys, the primary is fenced. It can still update its service.
         await ReplacePolicyAsync(
             nextToken,
-            """service "batman" { policy = "write" } node_prefix "" { policy = "read" }"""
+            """service "demo" { policy = "write" } node_prefix "" { policy = "read" }"""
         );
         await WaitForDnsAsync("primary");
         await Eventually.HoldsAsync("the primary is fenced", LongTimeout, async () => !await second.IsWritableAsync());
@@ -131,7 +132,7 @@ public class ConsulDeploymentTests : ClusterTestBase
             $"{tag} resolves to [{string.Join(", ", nodes.Select(n => n.Name))}]",
             LongTimeout,
             async () =>
-                (await Agent.ResolvePortsAsync($"{tag}.batman.service.consul")).SequenceEqual(
+                (await Agent.ResolvePortsAsync($"{tag}.demo.service.consul")).SequenceEqual(
                     nodes.Select(node => node.Configuration.PostgresPort)
                 )
         );

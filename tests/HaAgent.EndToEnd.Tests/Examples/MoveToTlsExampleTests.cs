@@ -61,7 +61,16 @@ public class MoveToTlsExampleTests() : DeploymentTestBase("haproxy-keepalived")
 
     private async Task FollowPageAsync()
     {
-        var page = new DeploymentPage("docs/configure/move-to-tls.md");
+        // The example has other names and addresses for its database hosts than the manual.
+        var page = new DeploymentPage(
+            "docs/configure/move-to-tls.md",
+            ("10.0.0.1 node1", "10.0.0.11 node1"),
+            ("10.0.0.2 node2", "10.0.0.12 node2"),
+            ("10.0.0.3 node3", "10.0.0.13 node3"),
+            ("node1", "db1"),
+            ("node2", "db2"),
+            ("node3", "db3")
+        );
         await Deployment.RunOnWorkstationAsync(page.GetSteps(page.Headings[0]).Single().Script);
         foreach (var host in Deployment.Hosts)
         {

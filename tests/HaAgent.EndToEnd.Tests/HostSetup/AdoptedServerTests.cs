@@ -27,7 +27,7 @@ public sealed class AdoptedServerTests : IAsyncDisposable
         SELECT string_agg(name || '=' || setting, ' ' ORDER BY name) FROM pg_settings
          WHERE name IN ('wal_level', 'max_connections', 'password_encryption', 'archive_command', 'work_mem', 'shared_buffers',
                         'pg_stat_statements.track', 'data_checksums')
-        UNION ALL SELECT string_agg(slot_name, ' ' ORDER BY slot_name) FROM pg_replication_slots WHERE slot_name !~ '^db'
+        UNION ALL SELECT string_agg(slot_name, ' ' ORDER BY slot_name) FROM pg_replication_slots WHERE slot_name !~ '^node'
         UNION ALL SELECT rolpassword FROM pg_authid WHERE rolname = 'app'
         UNION ALL SELECT system_identifier::text FROM pg_control_system()
         """;
@@ -37,7 +37,7 @@ public sealed class AdoptedServerTests : IAsyncDisposable
 
     private readonly SetupSite _site = new();
 
-    private DeploymentHost First => _site["db1"];
+    private DeploymentHost First => _site["node1"];
 
     public ValueTask DisposeAsync() => _site.DisposeAsync();
 
@@ -85,7 +85,7 @@ public sealed class AdoptedServerTests : IAsyncDisposable
         );
         Assert.Matches(
             "(?s)could not start the server.*runs the server as before",
-            await _site.RunAsync("db1", "! haagent init shop --adopt 2>&1")
+            await _site.RunAsync("node1", "! haagent init demo --adopt 2>&1")
         );
         await clients.AssertNoLossAsync("fail to adopt");
         Assert.Equal(
@@ -94,20 +94,20 @@ public sealed class AdoptedServerTests : IAsyncDisposable
         );
 
         await First.RunAsync("rm -r /run/systemd/system/haagent.service.d");
-        await _site.RunWithKillsAsync("db1", "haagent init shop --adopt");
-        await _site.RunAsync("db2", $"haagent join {await _site.GetTokenAsync("db1")}");
-        await _site.RunWithKillsAsync("db3", $"haagent join {await _site.GetTokenAsync("db1")} --witness");
-        await _site["db3"].RunAsync("test ! -e /etc/haagent/passwords");
+        await _site.RunWithKillsAsync("node1", "haagent init demo --adopt");
+        await _site.RunAsync("node2", $"haagent join {await _site.GetTokenAsync("node1")}");
+        await _site.RunWithKillsAsync("node3", $"haagent join {await _site.GetTokenAsync("node1")} --witness");
+        await _site["node3"].RunAsync("test ! -e /etc/haagent/passwords");
         await clients.AssertNoLossAsync("adopt with kills");
 
         await First.WaitUntilAsync("haagentctl switchover --dry-run");
         await First.SwitchOffAsync();
         await clients.AssertNoLossAsync("lose the primary beside a witness");
-        await _site.RunAsync("db2", "haagent remove-host db1 --switched-off");
-        await _site.RunAsync("db3", "haagent remove-host db3");
-        await _site.RunAsync("db2", "haagent leave");
+        await _site.RunAsync("node2", "haagent remove-host node1 --switched-off");
+        await _site.RunAsync("node3", "haagent remove-host node3");
+        await _site.RunAsync("node2", "haagent leave");
         await clients.AssertNoLossAsync("leave on a host that has joined");
-        Assert.Equal(before.Item2, await _site["db2"].QueryAsync(KeptState));
+        Assert.Equal(before.Item2, await _site["node2"].QueryAsync(KeptState));
     }
 
     [Fact(Explicit = true)]
@@ -119,33 +119,34 @@ public sealed class AdoptedServerTests : IAsyncDisposable
         await First.RunAsync($"{AddLocale}; {AddDirectory}\n{CreateProductionServer}");
         await First.QueryAsync("CREATE TABLESPACE space LOCATION '/srv/space'");
         await First.QueryAsync("CREATE DATABASE german TEMPLATE template0 LOCALE 'de_DE.UTF-8' TABLESPACE space");
-        var join = $"haagent join {SetupSite.ListTokens(await _site.RunAsync("db1", "haagent init shop --adopt"))[0]}";
-        await _site.AssertRefusedAsync("db2", join, "locale de_DE.UTF-8");
-        await _site["db2"].RunAsync(AddLocale);
-        await _site.AssertRefusedAsync("db2", join, "tablespace in /srv/space");
-        await _site.RunAsync("db2", $"{AddDirectory}; {join}");
+        var join =
+            $"haagent join {SetupSite.ListTokens(await _site.RunAsync("node1", "haagent init demo --adopt"))[0]}";
+        await _site.AssertRefusedAsync("node2", join, "locale de_DE.UTF-8");
+        await _site["node2"].RunAsync(AddLocale);
+        await _site.AssertRefusedAsync("node2", join, "tablespace in /srv/space");
+        await _site.RunAsync("node2", $"{AddDirectory}; {join}");
 
-        await _site["db2"].WaitUntilAsync("haagentctl switchover --force");
-        await _site.RunAsync("db1", "haagent remove-host db1");
-        join = $"haagent join {await _site.GetTokenAsync("db2")}";
-        await _site.AssertRefusedAsync("db1", join, "not empty here");
-        await _site.RunAsync("db1", $"{join} --set-data-aside");
+        await _site["node2"].WaitUntilAsync("haagentctl switchover --force");
+        await _site.RunAsync("node1", "haagent remove-host node1");
+        join = $"haagent join {await _site.GetTokenAsync("node2")}";
+        await _site.AssertRefusedAsync("node1", join, "not empty here");
+        await _site.RunAsync("node1", $"{join} --set-data-aside");
         Assert.Equal(
             "/srv/space.before-join-1",
             await First.RunAsync("readlink /var/lib/postgresql/17/main/pg_tblspc/*")
         );
         await First.RunAsync("ls /srv/space.before-join-1/PG_17*; runuser -u postgres -- psql -c SELECT german");
 
-        await _site.RunAsync("db1", "haagent remove-host db1");
+        await _site.RunAsync("node1", "haagent remove-host node1");
         await _site.RunAsync(
-            "db2",
+            "node2",
             """
             haagent leave
             printf '[Service]\nExecStartPre=false\n' |
               install -D /dev/stdin /run/systemd/system/etcd.service.d/test.conf
             ! haagent init again --adopt --replace-certificate || exit 1
             rm /run/systemd/system/etcd.service.d/test.conf
-            systemctl restart postgresql@17-shop
+            systemctl restart postgresql@17-demo
             haagent init again --adopt --replace-certificate
             """
         );
@@ -165,26 +166,26 @@ public sealed class AdoptedServerTests : IAsyncDisposable
             """;
         await Task.WhenAll(
             First.RunAsync(InstallOld),
-            _site["db2"].RunAsync(InstallOld),
-            AnsibleSite.InstallAsync(_site["db3"], "postgresql")
+            _site["node2"].RunAsync(InstallOld),
+            AnsibleSite.InstallAsync(_site["node3"], "postgresql")
         );
         await First.RunAsync(CreateProductionServer);
         await First.RunAsync(
             "runuser -u postgres -- psql -c 'SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots'"
         );
         var clients = await _site.StartClientsAsync(Password);
-        var tokens = SetupSite.ListTokens(await _site.RunAsync("db1", "haagent init shop --adopt"));
-        await _site.RunAsync("db2", $"haagent join {tokens[0]}");
-        await _site.AssertRefusedAsync("db3", $"haagent join {tokens[1]}", "runs PostgreSQL 15");
+        var tokens = SetupSite.ListTokens(await _site.RunAsync("node1", "haagent init demo --adopt"));
+        await _site.RunAsync("node2", $"haagent join {tokens[0]}");
+        await _site.AssertRefusedAsync("node3", $"haagent join {tokens[1]}", "runs PostgreSQL 15");
 
-        await Task.WhenAll(First.RunAsync(InstallNew), _site["db2"].RunAsync(InstallNew));
-        await _site.RunAsync("db1", "haagentctl upgrade --to 17 --force");
-        await _site.RunAsync("db3", $"haagent join {await _site.GetTokenAsync("db2")}");
+        await Task.WhenAll(First.RunAsync(InstallNew), _site["node2"].RunAsync(InstallNew));
+        await _site.RunAsync("node1", "haagentctl upgrade --to 17 --force");
+        await _site.RunAsync("node3", $"haagent join {await _site.GetTokenAsync("node2")}");
         await clients.AssertNoLossAsync("upgrade, and join a host");
 
         await _site.FollowAsync(Page, "Leave the cluster");
         await clients.AssertNoLossAsync("leave");
-        await First.RunAsync("systemctl is-active postgresql@17-shop");
+        await First.RunAsync("systemctl is-active postgresql@17-demo");
         Assert.Equal(
             "17MB|150",
             await First.QueryAsync("SELECT current_setting('work_mem'), current_setting('max_connections')")
@@ -195,7 +196,7 @@ public sealed class AdoptedServerTests : IAsyncDisposable
     {
         await First.QueryAsync($"ALTER SYSTEM SET {parameter} = '{value}'");
         await First.QueryAsync("SELECT pg_reload_conf()");
-        await _site.AssertRefusedAsync("db1", "haagent init shop --adopt", message);
+        await _site.AssertRefusedAsync("node1", "haagent init demo --adopt", message);
         await First.QueryAsync($"ALTER SYSTEM RESET {parameter}");
         await First.QueryAsync("SELECT pg_reload_conf()");
     }

@@ -32,21 +32,21 @@ public sealed class CreatedClusterTests : IAsyncDisposable
         var clients = await _site.StartClientsAsync();
         await AssertDefaultsAsync();
 
-        await _site["db1"].RunAsync("chown postgres: /mnt/backup");
+        await _site["node1"].RunAsync("chown postgres: /mnt/backup");
         await _site.FollowAsync(SetupSite.NewClusterPage, "Add backups");
         await _site.FollowAsync(SetupSite.NewClusterPage, "Add a floating IP address");
-        var password = await _site["db1"].RunAsync("cat /etc/haagent/passwords/app");
+        var password = await _site["node1"].RunAsync("cat /etc/haagent/passwords/app");
         await _site.Client.WaitUntilAsync(
             $"PGPASSWORD={password} psql -c SELECT 'host=10.0.0.100 user=app sslmode=verify-full sslrootcert=/root/ca.crt'"
         );
-        await _site.RunAsync("db2", "haagentctl backup verify; haagentctl query -c 'SELECT 1'");
+        await _site.RunAsync("node2", "haagentctl backup verify; haagentctl query -c 'SELECT 1'");
         await clients.AssertNoLossAsync("add backups and a floating address");
 
-        await _site.RunAsync("db1", ExpireCertificates);
-        await _site["db1"].SwitchOffAsync();
-        await _site["db1"].SwitchOnAsync();
+        await _site.RunAsync("node1", ExpireCertificates);
+        await _site["node1"].SwitchOffAsync();
+        await _site["node1"].SwitchOnAsync();
         await _site.FindAsync("Leader");
-        await _site.RunAsync("db1", "openssl x509 -checkend 30000000 -in /etc/haagent/tls/member.pem");
+        await _site.RunAsync("node1", "openssl x509 -checkend 30000000 -in /etc/haagent/tls/member.pem");
         await clients.AssertNoLossAsync("boot with expired certificates");
 
         await clients.StopAsync();
@@ -59,7 +59,7 @@ public sealed class CreatedClusterTests : IAsyncDisposable
 
     private async Task AssertDefaultsAsync()
     {
-        var settings = await _site.RunAsync("db3", "haagentctl show-config");
+        var settings = await _site.RunAsync("node3", "haagentctl show-config");
         string[] expected =
         [
             "ttl: 10",
@@ -71,17 +71,17 @@ public sealed class CreatedClusterTests : IAsyncDisposable
             "use_pg_rewind: true",
         ];
         Assert.All(expected, line => Assert.Contains(line, settings, StringComparison.Ordinal));
-        Assert.Equal("on", await _site["db1"].QueryAsync("SHOW data_checksums"));
+        Assert.Equal("on", await _site["node1"].QueryAsync("SHOW data_checksums"));
         Assert.Equal(
             "archive_off",
             await _site.RunAsync(
-                "db2",
+                "node2",
                 "(haagentctl doctor || true) | grep -oP '^(CRITICAL|WARNING|INFO) +\\K\\w+' | sort -u"
             )
         );
 
         // Neither a password alone nor the certificate of an agent gives more than it should.
-        await _site["db2"]
+        await _site["node2"]
             .RunAsync(
                 """
                 ! PGPASSWORD=$(cat /etc/haagent/passwords/postgres) psql -w -c SELECT 'host=10.0.0.1 user=postgres' || exit 1
@@ -99,7 +99,7 @@ public sealed class CreatedClusterTests : IAsyncDisposable
         await clients.QueryAsync("CREATE TABLE orders AS SELECT 1 AS id");
         var time = await clients.QueryAsync("SELECT now()");
         await clients.QueryAsync("DROP TABLE orders");
-        await _site.RunAsync("db1", $"haagentctl restore --to-time '{time}' --force");
+        await _site.RunAsync("node1", $"haagentctl restore --to-time '{time}' --force");
         Assert.Equal("1", await clients.QueryAsync("TABLE orders"));
     }
 }

@@ -33,13 +33,12 @@ public sealed class HostLossTests : IAsyncDisposable
             await host.RunAsync(
                 $$"""
                 pg_dropcluster --stop 17 main
-                printf '%s\n' ETCD_DATA_DIR=/var/lib/etcd/shop ETCD_ELECTION_TIMEOUT=500 \
+                printf '%s\n' >/etc/default/etcd ETCD_DATA_DIR=/var/lib/etcd/demo ETCD_ELECTION_TIMEOUT=500 \
                   ETCD_{LISTEN,ADVERTISE}_CLIENT_URLS=http://{{host.Address}}:2379 \
                   ETCD_{LISTEN,INITIAL_ADVERTISE}_PEER_URLS=http://{{host.Address}}:2380 \
-                  ETCD_INITIAL_CLUSTER=db1=http://10.0.0.1:2380,db2=http://10.0.0.2:2380,db3=http://10.0.0.3:2380 \
-                  >/etc/default/etcd
+                  ETCD_INITIAL_CLUSTER=node1=http://10.0.0.1:2380,node2=http://10.0.0.2:2380,node3=http://10.0.0.3:2380
                 cat >/etc/patroni/config.yml <<EOF
-                scope: shop
+                scope: demo
                 name: {{host.Name}}
                 etcd3: {hosts: '10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379'}
                 restapi: {listen: '{{host.Address}}:8008', connect_address: '{{host.Address}}:8008'}
@@ -50,7 +49,7 @@ public sealed class HostLossTests : IAsyncDisposable
                 postgresql:
                   listen: '*:5432'
                   connect_address: {{host.Address}}:5432
-                  data_dir: /var/lib/postgresql/shop
+                  data_dir: /var/lib/postgresql/demo
                   bin_dir: /usr/lib/postgresql/17/bin
                   basebackup: {checkpoint: fast}
                   pg_hba: [local all all peer, 'host all,replication all all scram-sha-256']

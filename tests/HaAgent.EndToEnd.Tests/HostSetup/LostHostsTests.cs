@@ -6,7 +6,7 @@ namespace HaAgent.EndToEnd.Tests.HostSetup;
 /// <summary>Removes, shuts out and recovers from lost hosts, as docs/maintain/hosts.md describes.</summary>
 public sealed class LostHostsTests : IAsyncDisposable
 {
-    /// <summary>Prints each service of db2 that admits the credentials of the host on which it runs.</summary>
+    /// <summary>Prints each service of node2 that admits the credentials of the host on which it runs.</summary>
     private const string ListAccess = $"""
         tls=/etc/haagent/tls
         ! {SetupSite.Etcdctl} --endpoints https://10.0.0.2:2379 --command-timeout 3s get / >&2 || echo etcd
@@ -33,34 +33,34 @@ public sealed class LostHostsTests : IAsyncDisposable
         await _site.StartAsync(AnsibleSite.Debian13, count: 4);
         await _site.CreateClusterAsync(3);
         var clients = await _site.StartClientsAsync();
-        var lost = _site["db1"];
+        var lost = _site["node1"];
         await lost.SwitchOffAsync();
         await clients.AssertNoLossAsync("lose the primary");
-        var token = await _site.GetTokenAsync("db2");
-        await _site.AssertRefusedAsync("db4", $"haagent join {token}", "etcd on db1 does not respond");
-        await _site.RunWithKillsAsync("db2", "haagent remove-host db1 --switched-off");
-        await _site.RunAsync("db4", $"haagent join {token}");
+        var token = await _site.GetTokenAsync("node2");
+        await _site.AssertRefusedAsync("node4", $"haagent join {token}", "etcd on node1 does not respond");
+        await _site.RunWithKillsAsync("node2", "haagent remove-host node1 --switched-off");
+        await _site.RunAsync("node4", $"haagent join {token}");
 
-        await _site["db3"].RunAsync("systemctl stop etcd; rm -r /var/lib/etcd/haagent; systemctl start etcd || true");
-        await _site.RunAsync("db3", "haagent join");
+        await _site["node3"].RunAsync("systemctl stop etcd; rm -r /var/lib/etcd/haagent; systemctl start etcd || true");
+        await _site.RunAsync("node3", "haagent join");
 
         await lost.SwitchOnAsync();
         await lost.WaitUntilAsync("systemctl is-active haagent");
         Assert.Equal("etcd\npostgres\nagent", await lost.RunAsync(ListAccess));
-        await _site["db2"].RunAsync("! haagentctl list | grep db1");
+        await _site["node2"].RunAsync("! haagentctl list | grep node1");
 
-        var tokens = SetupSite.ListTokens(await _site.RunWithKillsAsync("db2", "haagent rekey"));
-        await _site.RunWithKillsAsync("db3", $"haagent rekey {tokens[0]}");
-        await _site.AssertRefusedAsync("db2", "haagent rekey --finish", "db4 and this host do not use the same CA");
-        await _site.RunAsync("db4", $"haagent rekey {tokens[1]}");
-        await _site.RunWithKillsAsync("db2", "haagent rekey --finish");
-        await _site.RunAsync("db3", "haagent rekey --finish");
-        await _site.RunAsync("db4", "haagent rekey --finish");
+        var tokens = SetupSite.ListTokens(await _site.RunWithKillsAsync("node2", "haagent rekey"));
+        await _site.RunWithKillsAsync("node3", $"haagent rekey {tokens[0]}");
+        await _site.AssertRefusedAsync("node2", "haagent rekey --finish", "node4 and this host do not use the same CA");
+        await _site.RunAsync("node4", $"haagent rekey {tokens[1]}");
+        await _site.RunWithKillsAsync("node2", "haagent rekey --finish");
+        await _site.RunAsync("node3", "haagent rekey --finish");
+        await _site.RunAsync("node4", "haagent rekey --finish");
         Assert.Equal("", await lost.RunAsync(ListAccess));
         await clients.AssertNoLossAsync("replace the host and the CA");
 
-        await _site.RunAsync("db1", "haagent remove-host db1 --local; test ! -e /etc/haagent/tls/ca.key");
-        await _site["db2"].WaitUntilAsync("haagentctl switchover --force");
+        await _site.RunAsync("node1", "haagent remove-host node1 --local; test ! -e /etc/haagent/tls/ca.key");
+        await _site["node2"].WaitUntilAsync("haagentctl switchover --force");
         await clients.AssertNoLossAsync("switch over with the new CA, and clients that have the old one");
     }
 
@@ -70,8 +70,8 @@ public sealed class LostHostsTests : IAsyncDisposable
         await _site.StartAsync(AnsibleSite.Debian12, count: 3);
         await _site.CreateClusterAsync(2);
         var clients = await _site.StartClientsAsync();
-        var (first, second) = (_site["db1"], _site["db2"]);
-        await _site.AssertRefusedAsync("db2", "haagent init --recover --lost 10.0.0.1", "still responds");
+        var (first, second) = (_site["node1"], _site["node2"]);
+        await _site.AssertRefusedAsync("node2", "haagent init --recover --lost 10.0.0.1", "still responds");
         await RebootAsync(first);
         await clients.AssertNoLossAsync("reboot the only voter");
 
@@ -84,12 +84,12 @@ public sealed class LostHostsTests : IAsyncDisposable
             """
         );
         await first.SwitchOffAsync();
-        await _site.RunWithKillsAsync("db2", "haagent init --recover --lost 10.0.0.1");
+        await _site.RunWithKillsAsync("node2", "haagent init --recover --lost 10.0.0.1");
         await clients.AssertNoLossAsync("recover the learner");
         await RebootAsync(second);
         await clients.AssertNoLossAsync("reboot the survivor");
 
-        // The clients try db1 first, so they would lose their rows if it accepted any.
+        // The clients try node1 first, so they would lose their rows if it accepted any.
         await first.SwitchOnAsync();
         await first.WaitUntilAsync("haagentctl why | grep 'after a boot'; pg_isready -h /run/postgresql");
         await first.RunAsync(
@@ -97,11 +97,11 @@ public sealed class LostHostsTests : IAsyncDisposable
         );
         await first.RunAsync("rm /etc/systemd/system/etcd.service.d/cut.conf; ip route del blackhole 10.0.0.2");
         await first.WaitUntilAsync("haagentctl why | grep dcs_abandoned");
-        var token = await _site.GetTokenAsync("db2");
-        await _site.AssertRefusedAsync("db1", $"haagent join {token}", "--set-data-aside");
-        await _site.RunWithKillsAsync("db1", $"haagent join {token} --set-data-aside");
-        await first.RunAsync("test -e /var/lib/postgresql/shop/data.before-join-1/PG_VERSION");
-        await _site.RunAsync("db3", $"haagent join {await _site.GetTokenAsync("db1")}");
+        var token = await _site.GetTokenAsync("node2");
+        await _site.AssertRefusedAsync("node1", $"haagent join {token}", "--set-data-aside");
+        await _site.RunWithKillsAsync("node1", $"haagent join {token} --set-data-aside");
+        await first.RunAsync("test -e /var/lib/postgresql/demo/data.before-join-1/PG_VERSION");
+        await _site.RunAsync("node3", $"haagent join {await _site.GetTokenAsync("node1")}");
         await clients.AssertNoLossAsync("return behind a cut, and join again");
 
         var survivor = await _site.FindAsync("Sync Standby");

@@ -8,7 +8,7 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.HostSetup;
 
 /// <summary>
-/// New Debian hosts named <c>db1</c> and so on at 10.0.0.1 and so on, and a host for clients. All of them share
+/// New Debian hosts named <c>node1</c> and so on at 10.0.0.1 and so on, and a host for clients. All of them share
 /// <c>/mnt/backup</c>, and have the package in <c>/root</c>.
 /// </summary>
 internal sealed class SetupSite : IAsyncDisposable
@@ -70,7 +70,7 @@ internal sealed class SetupSite : IAsyncDisposable
             ["bash", "-ec", AnsibleSite.MountOverlay, await DebianRoots.GetSshHostAsync(suite)],
             [$"--bind={shared}:/mnt/backup", $"--bind-ro={BuiltPackages.Directory}:/packages"]
         );
-        string[] names = ["client", .. Enumerable.Range(1, count).Select(number => $"db{number}")];
+        string[] names = ["client", .. Enumerable.Range(1, count).Select(number => $"node{number}")];
         _network = await TestNetwork.CreateAsync(names);
         foreach (var (index, name) in names.Index())
         {
@@ -96,13 +96,13 @@ internal sealed class SetupSite : IAsyncDisposable
         }
     }
 
-    /// <summary>Creates the cluster <c>shop</c> on the first hosts.</summary>
+    /// <summary>Creates the cluster <c>demo</c> on the first hosts.</summary>
     public async Task CreateClusterAsync(int count)
     {
-        await RunAsync("db1", "haagent init shop");
+        await RunAsync("node1", "haagent init demo");
         foreach (var host in Servers.Take(count).Skip(1))
         {
-            await RunAsync(host.Name, $"haagent join {await GetTokenAsync("db1")}");
+            await RunAsync(host.Name, $"haagent join {await GetTokenAsync("node1")}");
         }
     }
 
@@ -118,7 +118,7 @@ internal sealed class SetupSite : IAsyncDisposable
     }
 
     /// <summary>
-    /// Runs the commands of a section of the manual. Each <c>TOKEN</c> becomes one that db1 has printed.
+    /// Runs the commands of a section of the manual. Each <c>TOKEN</c> becomes one that node1 has printed.
     /// </summary>
     public async Task<string> FollowAsync(string page, string heading)
     {
@@ -180,8 +180,8 @@ internal sealed class SetupSite : IAsyncDisposable
         var tls = "";
         if (password is null)
         {
-            File.Copy(this["db1"].GetPath("/etc/haagent/tls/ca.crt"), Client.GetPath("/root/ca.crt"));
-            password = await this["db1"].RunAsync("cat /etc/haagent/passwords/app");
+            File.Copy(this["node1"].GetPath("/etc/haagent/tls/ca.crt"), Client.GetPath("/root/ca.crt"));
+            password = await this["node1"].RunAsync("cat /etc/haagent/passwords/app");
             tls = "&sslmode=verify-full&sslrootcert=/root/ca.crt";
         }
 

@@ -25,6 +25,7 @@ public class HardenedClusterTests : ClusterTestBase
         await PrepareAsync(
             new ClusterOptions
             {
+                Scope = "demo",
                 Nodes = 2,
                 SharedDcs = etcd,
                 Certificates = certificates,
@@ -63,7 +64,7 @@ public class HardenedClusterTests : ClusterTestBase
         var otherScopeWrite = await RunShellAsync(
             etcd,
             certificates,
-            $"etcdctl --user batman:{EtcdPassword} put /service/batman2/leader x"
+            $"etcdctl --user demo:{EtcdPassword} put /service/demo2/leader x"
         );
         Assert.Contains("permission denied", otherScopeWrite.Err, StringComparison.Ordinal);
         Assert.All(Cluster.Nodes, node =>
