@@ -109,14 +109,22 @@ public partial class DocumentationTests
     [InlineData("Operations")]
     public void EachGuaranteeNamesExistingTests(string heading)
     {
-        var section = ReadPage("failures/guarantees.md").Split($"\n## {heading}\n")[1].Split("\n## ")[0];
-        var guarantees = section.Split("\n- ")[1..];
+        var guarantees = ReadSection("failures/guarantees.md", heading).Split("\n- ")[1..];
+        var table = ReadSection("develop/invariants.md", "Tests for the guarantees");
+        var testedClaims = GuaranteeRow()
+            .Matches(table)
+            .Where(row => TestName().IsMatch(row.Value))
+            .Select(row => $"**{row.Groups["claim"].Value}")
+            .ToList();
         var methods = SourceFile.All.SelectMany(QualifiedMethodNames);
 
         Assert.NotEmpty(guarantees);
-        Findings.AssertNone(guarantees.Where(text => !TestName().IsMatch(text)), "These guarantees name no test.");
-        var cited = TestName().Matches(section).Select(test => test.Groups["name"].Value);
-        Findings.AssertNone(cited.Except(methods), "docs/failures/guarantees.md names tests that do not exist.");
+        Findings.AssertNone(
+            guarantees.Where(text => !testedClaims.Exists(claim => text.StartsWith(claim, StringComparison.Ordinal))),
+            "docs/develop/invariants.md needs a row with the first words of each of these guarantees, and a test."
+        );
+        var cited = TestName().Matches(table).Select(test => test.Groups["name"].Value);
+        Findings.AssertNone(cited.Except(methods), "docs/develop/invariants.md names tests that do not exist.");
     }
 
     [Fact]
@@ -137,6 +145,9 @@ public partial class DocumentationTests
     }
 
     private static string ReadPage(string name) => File.ReadAllText(Path.Join(Repository.Root, "docs", name));
+
+    private static string ReadSection(string page, string heading) =>
+        ReadPage(page).Split($"\n## {heading}\n")[1].Split("\n## ")[0];
 
     private static IEnumerable<string> QualifiedMethodNames(SourceFile file) =>
         from type in file.Find<ClassDeclarationSyntax>()
@@ -159,6 +170,9 @@ public partial class DocumentationTests
 
     [GeneratedRegex(@"(?m)^\| (?<id>[SL]\d) \|.*")]
     private static partial Regex InvariantRow();
+
+    [GeneratedRegex(@"(?m)^\| (?<claim>[^|]+) \|.*")]
+    private static partial Regex GuaranteeRow();
 
     [GeneratedRegex(@"(?m)^- \*\*.*?\*\*")]
     private static partial Regex Symptom();
