@@ -1,3 +1,4 @@
+using HaAgent.Core.State.Lease;
 using HaAgent.Model.Cluster;
 using HaAgent.Model.Values;
 using HaAgent.Runtime.Status;
@@ -75,6 +76,7 @@ internal sealed class WriteGateChecker(
         if (cluster.Find(holder) is { } node)
         {
             _samples[node].ReachableAtLockAcquisition = reachability.GetReachablePeers(node);
+            _samples[node].PositionsAtLockAcquisition = GetSettledPositions();
         }
     }
 
@@ -92,9 +94,14 @@ internal sealed class WriteGateChecker(
             .Where(peer => peer.Server.Directory.SystemIdentifier == node.Server.Directory.SystemIdentifier)
             .ToArray();
         _samples[node].OtherPrimary = CheckOtherPrimary(peers) ?? CheckIncomingWal(node) ?? CheckLastLeader(node);
+
+        // An elected node does not poll again. WAL that a peer receives after the election is an asynchronous loss,
+        // however long the promotion then takes.
+        var isElected = isPromotion && status.View?.State.Leadership.Origin == LockOrigin.Election;
+        var positions = isElected ? _samples[node].PositionsAtLockAcquisition : GetSettledPositions();
         _samples[node].OutdatedData = CheckNodeRecord(node)
             ?? CheckStatusKey(node, status.Cluster?.Status ?? ClusterStatus.Empty, isPromotion)
-            ?? CheckPeerPositions(node, peers, isPromotion);
+            ?? CheckPeerPositions(node, peers, positions, isPromotion);
     }
 
     public void OnBecameWritable(SimNode node)
@@ -170,7 +177,15 @@ internal sealed class WriteGateChecker(
     private static bool IsBehind(WalPosition end, WalPosition known) =>
         known.Lsn.IsKnownRecordEnd && end.Timeline <= known.Timeline && end.Lsn < known.Lsn;
 
-    private string? CheckPeerPositions(SimNode node, SimNode[] peers, bool isPromotion)
+    private Dictionary<SimNode, (WalBranch Branch, Lsn End)?> GetSettledPositions() =>
+        _samples.ToDictionary(pair => pair.Key, pair => pair.Value.PreviousPosition);
+
+    private string? CheckPeerPositions(
+        SimNode node,
+        SimNode[] peers,
+        Dictionary<SimNode, (WalBranch Branch, Lsn End)?> positions,
+        bool isPromotion
+    )
     {
         if (isPromotion && failovers.IsCandidate(node))
         {
@@ -188,7 +203,7 @@ internal sealed class WriteGateChecker(
             : peers;
         foreach (var peer in candidates)
         {
-            if (_samples[peer].PreviousPosition is not { } previous)
+            if (positions.GetValueOrDefault(peer) is not { } previous)
             {
                 continue;
             }
@@ -229,6 +244,7 @@ internal sealed class WriteGateChecker(
     {
         public TimeSpan NotWritableAt { get; set; }
         public SimNode[] ReachableAtLockAcquisition { get; set; } = [];
+        public Dictionary<SimNode, (WalBranch Branch, Lsn End)?> PositionsAtLockAcquisition { get; set; } = [];
         public Lsn Written { get; set; }
         public TimeSpan ReceivedAt { get; set; }
         public TimeSpan ReceivingSince { get; set; }
