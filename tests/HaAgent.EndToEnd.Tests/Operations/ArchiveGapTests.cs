@@ -1,5 +1,6 @@
 using HaAgent.EndToEnd.Tests.Doctor;
 using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Platform.FileSystem;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Operations;
@@ -35,7 +36,8 @@ public class ArchiveGapTests : DoctorTestBase
         for (var i = 0; i < 2 * UnarchivedSegments; i++)
         {
             // The server writes over the recycled files before the repository is back.
-            await standby.QueryAsync("SELECT pg_logical_emit_message(true, 'p', 'x'), pg_switch_wal(), pg_sleep(0.5)");
+            await WaitUntilNextSegmentIsCopiedAsync(standby);
+            await standby.QueryAsync("SELECT pg_logical_emit_message(true, 'p', 'x'), pg_switch_wal()");
         }
 
         Directory.Move(away, Repository.RootDirectory);
@@ -72,6 +74,17 @@ public class ArchiveGapTests : DoctorTestBase
         Assert.Equal([segments[1]], segments.Where(segment => !IsArchived(segment)));
         Assert.Equal(3, Backups.Length);
         Assert.Equal(UnarchivedSegments + 1, await CountRestoredRowsAsync(standby));
+    }
+
+    /// <summary>The agent copies a recycled file shortly before its reuse, which a starved agent does late.</summary>
+    private static async Task WaitUntilNextSegmentIsCopiedAsync(TestNode node)
+    {
+        var next = await node.QueryAsync("SELECT pg_walfile_name(pg_current_wal_insert_lsn() + 16 * 1024 * 1024)");
+        var file = UnixFileSystem.GetIdentity(GetWalPath(node, next!));
+        await Eventually.HoldsAsync($"the agent no longer depends on {next}", LongTimeout, () =>
+            !file.IsKnown
+            || !Directory.GetFiles($"/proc/{node.Agent.Pid}/fd").Select(UnixFileSystem.GetIdentity).Contains(file)
+        );
     }
 
     private static void AddOption(TestNode node, string option) =>
