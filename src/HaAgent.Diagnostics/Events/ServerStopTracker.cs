@@ -70,7 +70,10 @@ internal sealed class ServerStopTracker(IEventSink sink, LocalEventWriter writer
             OnServing(view);
         }
 
-        if (_isCauseOpen)
+        // The first reading after an exit still has the control file of the running server, and no end of the WAL.
+        var isReadingOutdated = !view.IsRunning() && view.Directory() is { WalEnd: null };
+        var mayWait = result.Decision is not (Decision.StartJob or Decision.ReleaseLock);
+        if (_isCauseOpen && !(isReadingOutdated && mayWait))
         {
             ReportUnexpectedStop(view);
         }

@@ -58,6 +58,18 @@ public sealed class EventDetectorTests : IEventSink, IDisposable
     }
 
     [Fact]
+    public void ReportsNoCrash_BeforeControlFileIsReadAgain()
+    {
+        var outdated = Exited(ControlState.InProduction);
+        Step(Given.Primary());
+        Step(outdated.WithDirectory(outdated.Build().Directory()! with { WalEnd = null }));
+        Step(Exited(ControlState.ShutDown));
+
+        var stop = Assert.Single(_events, entry => entry.Kind == EventKinds.Crash);
+        Assert.Equal("PostgreSQL was shut down on a from outside the agent", stop.Message);
+    }
+
+    [Fact]
     public void StartsGapOfSwitchoverAfterTheCheckpoint()
     {
         var job = new JobSpec.StopForHandover(new("b"), ForShutdown: false, IsManualFailover: false, new(99));
