@@ -35,7 +35,7 @@ public sealed class WebPageChangeTests : WebPageTestBase
         var started = await replica.QueryAsync("SELECT pg_postmaster_start_time()::text");
         await browser.OpenAsync(leader.Configuration.WebUrl!);
 
-        await OpenDialogAsync(browser, "restart");
+        await OpenDialogAsync(browser, "restart", label: "Restart");
         await browser.Page.ClickAsync($"fieldset label:nth-of-type({Cluster.Nodes.ToList().IndexOf(replica) + 1})");
         await browser.WaitForTextAsync("#dry-run", "neither the primary nor a synchronous standby");
         standby.WriteConfiguration(standby.Configuration.WithSetting("tags.nosync", true));
@@ -60,13 +60,30 @@ public sealed class WebPageChangeTests : WebPageTestBase
         Assert.Empty(await browser.GetTextAsync(".outcome"));
 
         await RunCtlAsync("pause", "--wait");
-        await OpenDialogAsync(browser, "resume");
+        await OpenDialogAsync(browser, "resume", label: "Resume");
         await standby.RunPgCtlAsync("stop", "-m", "fast");
         await browser.WaitForTextAsync("#urgent", "server_down");
         await browser.Page.ClickAsync("#confirm");
         await browser.WaitForTextAsync("#action-message", ChangedPlan);
         Assert.True(await Cluster.DcsKeyContainsAsync("config", "pause"));
+        await standby.WaitForEventAsync("from outside the agent", LongTimeout);
         Assert.Empty(browser.Faults);
+    }
+
+    /// <summary>The first dry run warns of the asynchronous replica, and the second one does not mention it.</summary>
+    [Fact]
+    public async Task SwitchesToBestCandidateAtFirstConfirmation()
+    {
+        SkipWithoutChromium();
+        await using var browser = new BrowserPage();
+        var leader = await StartAsync(Options);
+        var standby = (await WaitForSyncStandbysAsync(1))[0];
+        await browser.OpenAsync(leader.Configuration.WebUrl!);
+
+        await OpenDialogAsync(browser, "switchover", label: "Switch");
+        await browser.Page.ClickAsync("#confirm");
+
+        await browser.WaitForTextAsync("#action-message", $"Successfully switched over to \"{standby.Name}\"");
     }
 
     [Fact]
@@ -105,6 +122,7 @@ public sealed class WebPageChangeTests : WebPageTestBase
         await second.OpenAsync(replicas[0].Configuration.WebUrl!);
         await second.WaitForTextAsync(".banners", $"{replicas[0].Name} cannot reach ");
         await second.WaitForTextAsync("#health", "The DCS cannot be reached");
+        await second.WaitForTextAsync("#config", "Stored in the DCS Unknown");
         await SaveImageAsync(second, "started-without-dcs");
         Cluster.Dcs.StartAll();
         await second.WaitForTextAsync("#action-resume:enabled", "Resume");
@@ -175,11 +193,11 @@ public sealed class WebPageChangeTests : WebPageTestBase
         Assert.Empty(browser.Faults);
     }
 
-    private static async Task OpenDialogAsync(BrowserPage browser, string action)
+    private static async Task OpenDialogAsync(BrowserPage browser, string action, string label)
     {
-        await browser.WaitForTextAsync($"#action-{action}:enabled", action[1..]);
+        await browser.WaitForTextAsync($"#action-{action}:enabled", label);
         await browser.Page.ClickAsync($"#action-{action}");
-        await browser.WaitForTextAsync("#confirm:enabled", action[1..]);
+        await browser.WaitForTextAsync("#confirm:enabled", label);
         await browser.Page.TypeAsync("[name=username]", RestClient.Username);
         await browser.Page.TypeAsync("[name=password]", RestClient.Password);
     }

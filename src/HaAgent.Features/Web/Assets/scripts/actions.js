@@ -5,6 +5,7 @@
 //   step     "checking", "ready", "running" or "done"
 //   preview  the dry run; null until it has arrived
 //   message  the result or an error, as { tone, text }; null if there is none
+//   endedAt  when the result of a confirmation arrived
 //
 // When the dialog of a running or finished action is closed, the action moves to state.outcomes.
 
@@ -28,8 +29,11 @@ export async function previewAction(name, member = null) {
 /** Carries out the action whose dry run is shown. The credentials are used for this one request and not kept. */
 export async function confirmAction(reason, credentials) {
   const action = { ...state.action, step: "running", message: null };
-  update({ action });
-  advance(action, await checkAndSend(action, reason, credentials));
+
+  // An earlier result, such as "The cluster is paused", may be about to become wrong.
+  update({ action, outcomes: state.outcomes.filter(({ step }) => step === "running") });
+  const changes = await checkAndSend(action, reason, credentials);
+  advance(action, { ...changes, endedAt: Date.now() });
 }
 
 export function closeAction() {
@@ -55,10 +59,11 @@ async function checkAndSend({ name, member: chosen, preview: confirmed }, reason
     return { step: "ready", message: { tone: "critical", text } };
   }
 
-  // The passed checks for a named candidate are worded differently from those for the best one.
+  // For a named candidate, the passed checks are worded differently, and the warnings about the others are absent.
   const isCompared = ({ status }) => status !== "ok" || member === chosen;
-  if (describePlan(preview, isCompared) !== describePlan(confirmed, isCompared)) {
-    const text = "Nothing was done, because the cluster has changed since the dry run. Review the new plan.";
+  const known = listStatements(confirmed, isCompared);
+  if (listStatements(preview, isCompared).some((statement) => !known.includes(statement))) {
+    const text = "Nothing was done, because the cluster has changed since the dry run.";
     return { step: "ready", member, preview, message: { tone: "warning", text } };
   }
 
@@ -71,9 +76,9 @@ async function checkAndSend({ name, member: chosen, preview: confirmed }, reason
   return { step: "done", message: { tone: status === 200 ? "good" : "critical", text } };
 }
 
-function describePlan({ leader, result }, isCompared) {
+function listStatements({ leader, result }, isCompared) {
   const texts = [result.summary, ...result.steps, ...result.checks.filter(isCompared).map(({ text }) => text)];
-  return JSON.stringify([leader, result.would_succeed, ...texts.map((text) => text.replace(MEASUREMENT, ""))]);
+  return [leader, result.would_succeed, ...texts.map((text) => text.replace(MEASUREMENT, ""))];
 }
 
 /** Ignores a dry run that arrives after the operator has closed the dialog or chosen another member. */

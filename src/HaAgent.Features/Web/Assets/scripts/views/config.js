@@ -11,12 +11,13 @@ export function configPanel({ cluster }) {
     ["loop_wait", `${timing.loop_wait} s`],
     ["retry_timeout", `${timing.retry_timeout} s`],
   ];
+  const isKnown = cluster.is_dcs_available || cluster.dcs_last_seen;
   const stored = flatten(cluster.config).filter(([path]) => path !== "haagent.managed_keys");
   return panel({ id: "config", title: "Configuration", subtitle: "Secrets are masked" }, html`
     <h3>In force on this member</h3>
     <dl class="settings">${inForce.map(setting)}</dl>
     <h3>Stored in the DCS</h3>
-    <dl class="settings">${stored.map(setting)}</dl>`);
+    ${isKnown ? html`<dl class="settings">${stored.map(setting)}</dl>` : html`<p class="muted">Unknown</p>`}`);
 }
 
 /** Returns [path, text] for each value in nested objects. */

@@ -2,7 +2,7 @@
 
 import { html, nothing } from "../../vendor/lit-html.js";
 import { closeAction, confirmAction, dismissOutcome, previewAction } from "../actions.js";
-import { formatRole } from "../format.js";
+import { formatRole, formatTime } from "../format.js";
 import { icon } from "./icons.js";
 import { notice } from "./parts.js";
 
@@ -29,14 +29,14 @@ export function actionDialog(state) {
 /** The progress or the result of each action whose dialog has been closed. */
 export function outcomeNotices({ outcomes }) {
   return outcomes.map((outcome) => {
-    const { name, member, message } = outcome;
+    const { name, member, message, endedAt } = outcome;
     const { tone, text } = message ?? { tone: "accent", text: "In progress…" };
     const dismiss = html`<button type="button" class="button" @click=${() => dismissOutcome(outcome)}>Dismiss</button>`;
     return html`
       <div class="notice outcome tone-${tone}">
         ${icon(message ? tone : name)}
         <p><strong>${ACTIONS[name].title}${member ? ` (${member})` : ""}:</strong> ${text}</p>
-        ${message ? dismiss : nothing}
+        ${message ? [html`<span class="muted small">${formatTime(endedAt)}</span>`, dismiss] : nothing}
       </div>`;
   });
 }

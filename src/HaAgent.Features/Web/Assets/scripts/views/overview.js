@@ -144,5 +144,6 @@ function describeComponent(cluster, idPrefix) {
   const findings = listFindings(cluster).filter(({ id }) => id.startsWith(idPrefix));
   const faults = findings.filter((finding) => finding.is_fault);
   const shown = faults.length > 0 ? faults : findings.filter((finding) => !finding.is_silenced);
-  return { tone: getWorstTone(shown), text: shown.length > 0 ? referTo(shown) : "no problem reported" };
+  const withoutFindings = cluster.members.length > 0 ? "no problem reported" : UNKNOWN;
+  return { tone: getWorstTone(shown), text: shown.length > 0 ? referTo(shown) : withoutFindings };
 }
