@@ -33,12 +33,18 @@ function content(state) {
     <div class="dashboard ${isStale(state) ? "stale" : ""}">
       ${overview(state)}
       ${problemsPanel(state)}
-      <div class="row">${whyPanel(state)}${lastLeaderChangePanel(state)}</div>
-      <div class="row">${topologyPanel(state)}${lagPanel(state)}</div>
-      <div class="row align-top">
-        ${eventsPanel(state)}
-        ${configPanel(state)}
-      </div>
+      ${state.cluster.members.length > 0 ? memberPanels(state) : configPanel(state)}
+    </div>`;
+}
+
+/** Without any known member, these panels would claim that there are no events and no standbys. */
+function memberPanels(state) {
+  return html`
+    <div class="row">${whyPanel(state)}${lastLeaderChangePanel(state)}</div>
+    <div class="row">${topologyPanel(state)}${lagPanel(state)}</div>
+    <div class="row align-top">
+      ${eventsPanel(state)}
+      ${configPanel(state)}
     </div>`;
 }
 
