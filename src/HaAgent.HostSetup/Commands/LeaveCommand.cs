@@ -19,8 +19,7 @@ internal sealed class LeaveCommand(SetupPlan plan)
         var host = HostState.Require(HostStage.Leaving, HostStage.Left);
 
         // A host may have joined since an interrupted command, so check again for as long as the agent has the server.
-        var isHandedOver =
-            host.Successor is not null && !await HostShell.SucceedsAsync("systemctl", "is-enabled", AgentService.Unit);
+        var isHandedOver = host.Successor is not null && await AgentService.IsDisabledAsync();
         await using var access = isHandedOver ? null : ClusterAccess.Open(host);
         await (access is null ? Task.CompletedTask : RequireLastAsync(host, access));
         var server = host.Successor ?? ChooseServer(host);
@@ -138,8 +137,8 @@ internal sealed class LeaveCommand(SetupPlan plan)
 
         await SqlShell.Local(host.Cluster.Port).TryAsync("CHECKPOINT", TimeSpan.FromHours(1));
 
-        // The agent fences a server by making it a standby, and the cluster has just shown no other primary. Once the
-        // agent is disabled, only an operator can have created that file.
+        // The agent may create standby.signal to fence the server. The cluster has just shown no other primary, so the
+        // file can be removed. After an earlier handover, only an operator can have created it, and it must stay.
         string[][] unfence = isRepeated
             ? []
             :

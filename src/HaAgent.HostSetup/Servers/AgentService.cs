@@ -54,6 +54,14 @@ internal static class AgentService
     /// <summary>Stops the agent, which stops PostgreSQL unless the cluster is paused.</summary>
     public static Task DisableAsync() => HostShell.SystemctlAsync("disable", "--now", Unit);
 
+    /// <summary>Returns whether the agent is stopped, and does not start at boot.</summary>
+    /// <exception cref="SetupException">systemd has not responded.</exception>
+    public static async Task<bool> IsDisabledAsync() =>
+        await HostShell.RunAsync("systemctl", "show", "--property=UnitFileState", "--value", Unit)
+            is "disabled"
+                or "masked"
+        && !await HostShell.IsActiveAsync(Unit);
+
     /// <summary>Keeps the configuration as <c>haagent.yml.old</c>, because it may have been edited.</summary>
     public static void Uninstall()
     {
