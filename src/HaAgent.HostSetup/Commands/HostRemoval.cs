@@ -128,7 +128,7 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
         if (await plan.RunAsync())
         {
             var headline = isSelf
-                ? DescribeErased(host)
+                ? await DescribeErasedAsync(host)
                 : $"{removed.Name} is removed. Its disk still holds the CA key, so run 'haagent rekey' if others may read it.";
             ClusterOutcome.Print(headline, host.Cluster, reading);
         }
@@ -326,10 +326,21 @@ internal sealed class HostRemoval(RemovalRequest request, SetupPlan plan)
         });
         if (await plan.RunAsync())
         {
-            Console.WriteLine(DescribeErased(host));
+            Console.WriteLine(await DescribeErasedAsync(host));
         }
     }
 
-    private static string DescribeErased(HostState host) =>
-        $"{host.Name} is removed, and its secrets are erased.{(host.HasData ? $" Its data remains in {host.DataDirectory}." : "")}";
+    private static async Task<string> DescribeErasedAsync(HostState host)
+    {
+        var text = $"{host.Name} is removed, and its secrets are erased.";
+        if (!host.HasData)
+        {
+            return text;
+        }
+
+        // The agent of a paused cluster leaves its server running.
+        var mayRun = File.Exists($"{host.DataDirectory}/postmaster.pid");
+        var problem = mayRun ? await MemberData.FindRunningServerAsync(host.DataDirectory) : null;
+        return $"{text} {problem ?? $"Its data remains in {host.DataDirectory}."}";
+    }
 }

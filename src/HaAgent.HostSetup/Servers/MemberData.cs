@@ -23,23 +23,27 @@ internal static class MemberData
     /// <exception cref="SetupException">A server runs on the directory, or that cannot be excluded.</exception>
     public static async Task RequireStoppedAsync(string directory)
     {
+        if (await FindRunningServerAsync(directory) is { } problem)
+        {
+            throw new SetupException(problem);
+        }
+    }
+
+    /// <summary>Returns null if no server runs on the directory, and otherwise a message with the remedy.</summary>
+    public static async Task<string?> FindRunningServerAsync(string directory)
+    {
         var program = $"{PostgresPrograms.GetDirectory(PostgresPrograms.FindNewest())}/pg_ctl";
         var status = await HostShell.TryAsync(HostShell.AsPostgres(program, "status", "-D", directory));
         if (status.Succeeded)
         {
-            throw new SetupException(
-                $"PostgreSQL still runs in {directory}. Stop it with 'runuser -u postgres -- {program} stop -D {directory}'."
-            );
+            return $"PostgreSQL still runs in {directory}. Stop it with 'runuser -u postgres -- {program} stop -D {directory}'.";
         }
 
         // pg_ctl also fails for a directory that it cannot read, or that is no data directory.
         const int NotRunning = 3;
-        if (status.ExitCode != NotRunning && File.Exists($"{directory}/postmaster.pid"))
-        {
-            throw new SetupException(
-                $"It is unknown whether PostgreSQL runs in {directory}: {status.ErrorSummary}. Stop that server, and delete postmaster.pid if it remains."
-            );
-        }
+        return status.ExitCode != NotRunning && File.Exists($"{directory}/postmaster.pid")
+            ? $"It is unknown whether PostgreSQL runs in {directory}: {status.ErrorSummary}. Stop that server, and delete postmaster.pid if it remains."
+            : null;
     }
 
     /// <summary>Renames a data directory, with the agent's files for it.</summary>

@@ -112,6 +112,10 @@ public sealed class LostHostsTests : IAsyncDisposable
             $"haagent init --recover --lost {others[0].Address} --lost {others[1].Address}"
         );
         await clients.AssertNoLossAsync("lose two of three hosts");
+
+        await survivor.RunAsync("haagentctl pause --wait; systemctl stop etcd");
+        var removal = await _site.RunAsync(survivor.Name, $"haagent remove-host {survivor.Name} --local");
+        Assert.Contains("PostgreSQL still runs in", removal, StringComparison.Ordinal);
     }
 
     private static async Task RebootAsync(DeploymentHost host)
