@@ -178,7 +178,7 @@ public static class LeaderChangeReport
         return takeover.Loss is { } loss ? InferStart(takeover, loss, lastWal) : null;
     }
 
-    /// <summary>Derives the start from the WAL and the lease of a previous leader that has given no account.</summary>
+    /// <summary>Derives the start from the WAL and the lease of a leader that has reported no stop.</summary>
     private static (Instant At, GapAccuracy Accuracy) InferStart(Takeover takeover, LeaderLoss loss, Instant? lastWal)
     {
         // Older WAL only shows that the cluster was idle.

@@ -54,7 +54,7 @@ internal sealed class SharedEventDetector(IEventSink sink, string scope, LeaderC
         var term = takeover.HasKeptLock ? $"{view.Utc.UtcTicks}" : $"{takeover.Term} {leader.LastKey?.LeaseId}";
         var shared = Create(view, EventKinds.LeaderChange, $"{takeover.Leader} {term}", message: "", takeover.Previous);
 
-        // Only the winner of an election knows its rule. Without a note, a request has come from another program.
+        // Only the winner of an election knows its rule. A request that no agent has announced counts as external.
         var isExternal =
             takeover.Request is not null || !shared.Reporters.Any(member => member.Name == takeover.Leader);
         var draft = shared.Draft with

@@ -232,7 +232,7 @@ public static class ClusterFindings
         where !member.Name.IsValidApplicationName
         let finding = FindingCatalog.NoSyncStandby.Warning(
             $"the member cannot be a synchronous standby, because {NodeName.ApplicationNameLimit}",
-            "Stop its agent while it is a replica, change the setting name, and start the agent again.",
+            "Stop its agent while it is a replica, change the setting name, and start the agent again. Then run \"haagentctl forget\" with the old name.",
             command: null
         )
         select finding.About(member.Name.Value);

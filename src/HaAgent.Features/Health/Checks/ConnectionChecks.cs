@@ -67,8 +67,7 @@ internal sealed class ConnectionChecks(CheckContext context, HttpPeerClient peer
             command: null
         );
 
-        // Other findings may know a member without a key only by the name of its slot.
-        return [finding with { Member = member.Name.Value, Peer = member.Name.ToSlotName() }];
+        return [finding with { Member = member.Name.Value }];
     }
 
     private static async Task<bool> IsUnansweredAsync(string? address) =>
