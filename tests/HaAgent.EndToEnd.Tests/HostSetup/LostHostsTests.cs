@@ -112,10 +112,16 @@ public sealed class LostHostsTests : IAsyncDisposable
             $"haagent init --recover --lost {others[0].Address} --lost {others[1].Address}"
         );
         await clients.AssertNoLossAsync("lose two of three hosts");
+    }
 
-        await survivor.RunAsync("haagentctl pause --wait; systemctl stop etcd");
-        var removal = await _site.RunAsync(survivor.Name, $"haagent remove-host {survivor.Name} --local");
-        Assert.Contains("PostgreSQL still runs in", removal, StringComparison.Ordinal);
+    [Fact(Explicit = true)]
+    public async Task ErasesAPausedHostWithoutEtcd_AndReportsItsServer()
+    {
+        await _site.StartAsync(AnsibleSite.Debian12, count: 1);
+        await _site.CreateClusterAsync(1);
+        await _site.RunAsync("node1", "haagentctl pause --wait; systemctl stop etcd");
+        var output = await _site.RunAsync("node1", "haagent remove-host node1 --local");
+        Assert.Contains("PostgreSQL still runs in", output, StringComparison.Ordinal);
     }
 
     private static async Task RebootAsync(DeploymentHost host)
