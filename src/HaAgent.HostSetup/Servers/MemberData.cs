@@ -36,7 +36,8 @@ internal static class MemberData
         var status = await HostShell.TryAsync(HostShell.AsPostgres(program, "status", "-D", directory));
         if (status.Succeeded)
         {
-            return $"PostgreSQL still runs in {directory}. Stop it with 'runuser -u postgres -- {program} stop -D {directory}'.";
+            var command = $"runuser -u postgres -- {program} stop -D {directory}";
+            return $"PostgreSQL still runs in {directory}. Stop it with '{command}'.";
         }
 
         // pg_ctl also fails for a directory that it cannot read, or that is no data directory.
