@@ -152,8 +152,7 @@ internal sealed class ServerAdoption(HostState host)
             return null;
         }
 
-        var hasExited =
-            await HostShell.RunAsync("systemctl", "show", "--property=NRestarts", "--value", AgentService.Unit) != "0";
+        var hasExited = await HostShell.ReadPropertyAsync(AgentService.Unit, "NRestarts") != "0";
         return hasExited || state.FindMember(new(host.Name)) is { State: PostgresState.StartFailed }
             ? throw new SetupException(
                 $"The agent could not start the server.{await HostShell.ReadLogAsync(AgentService.Unit)}"

@@ -38,9 +38,13 @@ internal static class HostShell
 
     public static Task SystemctlAsync(params string[] arguments) => RunAsync("systemctl", arguments);
 
+    /// <exception cref="SetupException">systemd has not responded.</exception>
+    public static Task<string> ReadPropertyAsync(string unit, string property) =>
+        RunAsync("systemctl", "show", $"--property={property}", "--value", unit);
+
     /// <summary>Returns whether a unit runs, or is being started or stopped.</summary>
     public static async Task<bool> IsActiveAsync(string unit) =>
-        await RunAsync("systemctl", "show", "--property=ActiveState", "--value", unit) is not ("inactive" or "failed");
+        await ReadPropertyAsync(unit, "ActiveState") is not ("inactive" or "failed");
 
     /// <summary>Returns the last lines of a unit's log, for an error message.</summary>
     public static async Task<string> ReadLogAsync(string unit)

@@ -57,9 +57,7 @@ internal static class AgentService
     /// <summary>Returns whether the agent is stopped, and does not start at boot.</summary>
     /// <exception cref="SetupException">systemd has not responded.</exception>
     public static async Task<bool> IsDisabledAsync() =>
-        await HostShell.RunAsync("systemctl", "show", "--property=UnitFileState", "--value", Unit)
-            is "disabled"
-                or "masked"
+        await HostShell.ReadPropertyAsync(Unit, "UnitFileState") is "disabled" or "masked"
         && !await HostShell.IsActiveAsync(Unit);
 
     /// <summary>Keeps the configuration as <c>haagent.yml.old</c>, because it may have been edited.</summary>
