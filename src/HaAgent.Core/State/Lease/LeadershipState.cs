@@ -194,8 +194,8 @@ public sealed record LeadershipState
     /// <summary>Returns when to repeat a request whose outcome is unknown.</summary>
     /// <remarks>
     /// With a short <c>ttl</c>, little time remains after a request has timed out. The retry delay therefore counts
-    /// from when the renewal was due, not from when it failed. This ends with the lease: a paused leader is not fenced,
-    /// and its renewals would leave no iteration for the later rules, such as the one that lets the agent exit.
+    /// from when the renewal was due, not from when it failed. After the lease has expired, it counts from the failure.
+    /// Otherwise the agent of a paused leader, which is not fenced, would do nothing but retry, and could not exit.
     /// </remarks>
     private Instant GetRetryTime(LeaseRequestCompleted completed) =>
         Authority is WriteAuthority.Lease && !Authority.HasExpired(completed.At) && completed.Timing.IsTtlShort
