@@ -84,7 +84,8 @@ internal sealed class ServerAdoption(HostState host)
     {
         // The configuration is written after the preparation, and the handover ends by enabling the agent.
         var isPrepared = File.Exists(HostFiles.Configuration);
-        var isHandedOver = isPrepared && await HostShell.SucceedsAsync("systemctl", "is-enabled", AgentService.Unit);
+        var isHandedOver =
+            isPrepared && await HostShell.ReadPropertyAsync(AgentService.Unit, "UnitFileState") == "enabled";
         if (!isPrepared)
         {
             plan.Add(
