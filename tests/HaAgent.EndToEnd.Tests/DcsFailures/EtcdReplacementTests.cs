@@ -1,5 +1,6 @@
 using HaAgent.EndToEnd.Tests.Availability;
 using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Dcs;
 
 namespace HaAgent.EndToEnd.Tests.DcsFailures;
@@ -36,6 +37,10 @@ public class EtcdReplacementTests : WriteGapTestBase
         {
             leader.WriteConfiguration(leader.Configuration.WithSetting("etcd3.hosts", Cluster.Etcd.Hosts));
             await leader.Rest.PostAsync("/reload", []);
+        }
+        else
+        {
+            await leader.WaitForLogAsync(LongTimeout, LogId.MembersDiscovered, Cluster.Etcd.Members[^1].Endpoint);
         }
 
         await WaitForRenewalsAsync();

@@ -43,6 +43,7 @@ public enum LogId
     EndpointSwitched = 3100,
     WatchEnded = 3102,
     WatchCrash = 3103,
+    MembersDiscovered = 3120,
     WatchAbandoned = 3121,
     DcsNotice = 3122,
     DcsOutageStart = 3130,
