@@ -83,7 +83,11 @@ public sealed partial record NodeState
     {
         if (!view.IsRunning())
         {
-            var server = view.Job is null ? Server.WithPrimaryExited(view.At, minUptime: view.Settings.Ttl) : Server;
+            var server = view.Job is null
+                ? Server
+                    .WithPrimaryExited(view.At, minUptime: view.Settings.Ttl)
+                    .WithStandbyExited(view.At, minUptime: view.Settings.LoopWait)
+                : Server;
             return this with
             {
                 Server = server

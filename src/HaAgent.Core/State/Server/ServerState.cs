@@ -67,6 +67,12 @@ public sealed record ServerState
     /// <summary>How many times in a row the primary has exited unexpectedly within <c>ttl</c> of its start.</summary>
     public int EarlyCrashCount { get; internal init; }
 
+    /// <summary>When this agent started the standby; null if it did not, or after an exit or a promotion.</summary>
+    public Instant? StandbyStartedAt { get; internal init; }
+
+    /// <summary>Whether the standby's last exit was unexpected, and within <c>loop_wait</c> of its start.</summary>
+    public bool HasStandbyExitedEarly { get; internal init; }
+
     /// <summary>When this agent last completed a promotion; null if it has completed none.</summary>
     public Instant? PromotedAt { get; internal init; }
 
@@ -204,6 +210,24 @@ public sealed record ServerState
         return this with { PrimaryStartedAt = null, EarlyCrashCount = isEarlyCrash ? EarlyCrashCount + 1 : 0 };
     }
 
+    /// <summary>
+    /// Records the exit of a standby that this agent started. A standby accepts connections before it reaches WAL that
+    /// it cannot replay, so the second exit in a row within <paramref name="minUptime"/> counts as a failed start.
+    /// </summary>
+    internal ServerState WithStandbyExited(Instant at, TimeSpan minUptime)
+    {
+        if (StandbyStartedAt is not { } started)
+        {
+            return this;
+        }
+
+        var isEarly = !IsStopExpected && at < started + minUptime;
+        var next = this with { StandbyStartedAt = null, HasStandbyExitedEarly = isEarly };
+        return isEarly && HasStandbyExitedEarly
+            ? next.WithStartFailed("the server keeps exiting shortly after its start", at)
+            : next;
+    }
+
     /// <summary>Records that the server is running but rejects connections.</summary>
     internal ServerState WithConnectionsRejected(Instant at) => this with { RejectingSince = RejectingSince ?? at };
 
@@ -244,6 +268,8 @@ public sealed record ServerState
         {
             Role = LocalRole.Primary,
             IsPromotionIssued = byPromotion,
+            StandbyStartedAt = null,
+            HasStandbyExitedEarly = false,
         };
 
     internal ServerState WithPromotionCompleted(Instant at) => this with { PromotedAt = at };
@@ -278,6 +304,7 @@ public sealed record ServerState
             IsStopExpected = false,
             Role = asPrimary ? LocalRole.Primary : LocalRole.Replica,
             PrimaryStartedAt = asPrimary ? at : null,
+            StandbyStartedAt = asPrimary ? null : at,
             EarlyCrashCount = asPrimary ? EarlyCrashCount : 0,
         };
 
