@@ -31,13 +31,16 @@ internal static class DivergenceSetup
     public static async Task ReplicateRowAsync(TestServer primary, TestServer replica)
     {
         await primary.QueryAsync("CREATE TABLE t AS SELECT 'shared' AS x");
-        await Eventually.HoldsAsync(
-            "the replica has the row",
+        await WaitForCatchUpAsync(replica, primary);
+    }
+
+    public static Task WaitForCatchUpAsync(TestServer replica, TestServer primary) =>
+        Eventually.HoldsAsync(
+            $"{replica.Options.Name} has caught up with {primary.Options.Name}",
             TestServer.WaitTimeout,
             async () => (await replica.ProbeAsync()).Replayed >= (await primary.ProbeAsync()).Flushed,
             TestServer.Cancellation
         );
-    }
 
     public static async Task PromoteAsync(TestServer server, bool checkpoint = true, Timeline nextTimeline = default)
     {

@@ -41,6 +41,11 @@ internal sealed class PostmasterLauncher(ServerContext context)
         context.Files.WriteSignalFiles(plan.IsPrimary);
         if (!plan.IsPrimary)
         {
+            if (SwitchSegment.RemoveIfIncomplete(context.DataDirectory) is { } segment)
+            {
+                PgLog.IncompleteSegmentRemoved(context.Log, segment);
+            }
+
             var archive = new ArchivedTimelines(context);
             archive.RemoveForeign(timelines);
             await archive.RestoreAsync(timelines, cancellationToken);

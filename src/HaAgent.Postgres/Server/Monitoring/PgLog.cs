@@ -236,6 +236,13 @@ internal static partial class PgLog
 
     // Event id 4017 is retired.
     [LoggerMessage(
+        EventId = 4018,
+        Level = LogLevel.Information,
+        Message = "Removed the incomplete WAL segment {Segment}. The previous timeline's segment has all of its content"
+    )]
+    public static partial void IncompleteSegmentRemoved(ILogger logger, string segment);
+
+    [LoggerMessage(
         EventId = 4210,
         Level = LogLevel.Information,
         Message = "Promoting to timeline {Next}: {Skipped} timeline IDs are skipped, because other servers of this cluster have used them. "

@@ -2,7 +2,6 @@ using HaAgent.Model.Server;
 using HaAgent.Model.Values;
 using HaAgent.Postgres.Wal.Files;
 using HaAgent.Shared.Servers;
-using HaAgent.Testing;
 using static HaAgent.Shared.Servers.DivergenceSetup;
 
 namespace HaAgent.Postgres.Tests.Wal.Files;
@@ -204,14 +203,6 @@ public class ReusedTimelineIdTests
         );
         Assert.True(facts.Local.Lsn > facts.LeaderHistory[^1].SwitchPoint);
     }
-
-    private static Task WaitForCatchUpAsync(TestServer replica, TestServer primary) =>
-        Eventually.HoldsAsync(
-            $"{replica.Options.Name} has caught up with {primary.Options.Name}",
-            TestServer.WaitTimeout,
-            async () => (await replica.ProbeAsync()).Replayed >= (await primary.ProbeAsync()).Flushed,
-            TestServer.Cancellation
-        );
 
     private static Task<string?> WriteAsync(TestServer server) =>
         server.QueryAsync("INSERT INTO t SELECT md5(i::text) FROM generate_series(1, 1000) i");
