@@ -326,6 +326,7 @@ public sealed record ServerState
         this with
         {
             LastStartFailure = null,
+            HasStandbyExitedEarly = false,
             CreationBackoff = default,
         };
 
