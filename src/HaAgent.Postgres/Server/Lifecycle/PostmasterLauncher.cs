@@ -41,11 +41,7 @@ internal sealed class PostmasterLauncher(ServerContext context)
         context.Files.WriteSignalFiles(plan.IsPrimary);
         if (!plan.IsPrimary)
         {
-            if (SwitchSegment.RemoveIfIncomplete(context.DataDirectory) is { } segment)
-            {
-                PgLog.IncompleteSegmentRemoved(context.Log, segment);
-            }
-
+            SwitchSegment.FindIncomplete(context.DataDirectory)?.Complete(context.Log);
             var archive = new ArchivedTimelines(context);
             archive.RemoveForeign(timelines);
             await archive.RestoreAsync(timelines, cancellationToken);

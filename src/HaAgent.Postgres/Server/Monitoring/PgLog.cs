@@ -238,9 +238,9 @@ internal static partial class PgLog
     [LoggerMessage(
         EventId = 4018,
         Level = LogLevel.Information,
-        Message = "Removed the incomplete WAL segment {Segment}. The previous timeline's segment has all of its content"
+        Message = "Copied the WAL before the switch point from the previous timeline into the incomplete segment {Segment}"
     )]
-    public static partial void IncompleteSegmentRemoved(ILogger logger, string segment);
+    public static partial void SwitchSegmentCompleted(ILogger logger, string segment);
 
     [LoggerMessage(
         EventId = 4210,

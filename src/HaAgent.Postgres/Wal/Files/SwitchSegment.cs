@@ -1,23 +1,25 @@
-using HaAgent.Platform.FileSystem;
+using HaAgent.Model.Values;
+using HaAgent.Postgres.Server.Monitoring;
+using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Postgres.Wal.Files;
 
-/// <summary>The first segment of a timeline, which repeats its parent's segment up to the switch point.</summary>
+/// <summary>The first segment of a timeline, if it lacks some of the WAL that precedes the switch point.</summary>
 /// <remarks>
-/// A WAL receiver fills that segment from its beginning. If it is killed before the switch point, recovery prefers the
-/// new file to the parent's complete one, and every start fails with "previous recovered WAL file came from timeline".
+/// A WAL receiver fills that segment from its beginning, although the previous timeline's segment has the same WAL. If
+/// it stops before the switch point, PostgreSQL prefers the new file all the same. A promotion then fails, and so does
+/// every start, with "previous recovered WAL file came from timeline".
+/// All methods block on the disk, and throw <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/>.
 /// </remarks>
-internal static class SwitchSegment
+/// <param name="End">The switch point, on the new timeline.</param>
+/// <param name="Offset">Where the missing bytes belong.</param>
+internal sealed record SwitchSegment(string FilePath, WalPosition End, int Offset, ReadOnlyMemory<byte> Missing)
 {
-    /// <summary>Enough for a page header, or for the length of a record, and neither can be zero.</summary>
+    /// <summary>Enough for the start of a page header or the length of a record, neither of which is zero.</summary>
     private const int HeaderBytes = 8;
 
-    /// <summary>
-    /// Removes the newest segment of a stopped server if it ends before the switch point, and the parent's segment has
-    /// all of its content. Returns its name if it was removed.
-    /// </summary>
-    /// <exception cref="IOException">A file could not be read or removed.</exception>
-    public static string? RemoveIfIncomplete(string dataDirectory)
+    /// <summary>Returns the newest segment if it is only a short copy of the previous timeline's segment.</summary>
+    public static SwitchSegment? FindIncomplete(string dataDirectory)
     {
         var directory = Path.Combine(dataDirectory, "pg_wal");
         var names = Directory.Exists(directory) ? Directory.GetFiles(directory).Select(Path.GetFileName) : [];
@@ -27,41 +29,49 @@ internal static class SwitchSegment
         }
 
         var timeline = WalSegment.ParseTimeline(name);
-        var segment = Path.Combine(directory, name);
-        var size = (ulong)new FileInfo(segment).Length;
+        if (TimelineHistory.ReadFile(dataDirectory, timeline) is not { Lines: [.., var origin] } history)
+        {
+            return null;
+        }
+
+        var segment = new FileInfo(Path.Combine(directory, name));
+        var size = segment.Exists ? (ulong)segment.Length : 0;
+        var switchPoint = origin.SwitchPoint.Value;
+        if (size == 0 || name != WalSegment.GetName(timeline, switchPoint, size))
+        {
+            return null;
+        }
+
+        var previous = TimelineHistory.FindTimelineBefore(history.Lines, switchPoint, timeline);
+        var original = Path.Combine(directory, WalSegment.GetName(previous, switchPoint, size));
+        return Compare(segment.FullName, original, new(timeline, origin.SwitchPoint), (int)(switchPoint % size));
+    }
+
+    /// <summary>Writes the missing bytes. A WAL receiver would write the same, so the server may be running.</summary>
+    public void Complete(ILogger log)
+    {
+        using var file = File.OpenHandle(FilePath, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
+        RandomAccess.Write(file, Missing.Span, Offset);
+        RandomAccess.FlushToDisk(file);
+        PgLog.SwitchSegmentCompleted(log, Path.GetFileName(FilePath));
+    }
+
+    private static SwitchSegment? Compare(string segment, string original, WalPosition end, int switchOffset)
+    {
+        // Nearly every segment has WAL of its own timeline, and need not be read further.
         if (
-            size == 0
-            || TimelineHistory.ReadFile(dataDirectory, timeline) is not { Lines: [.., var origin] }
-            || name != WalSegment.GetName(timeline, origin.SwitchPoint.Value, size)
+            WalPageReader.Read(segment, switchOffset, HeaderBytes) is not { } header
+            || header.ContainsAnyExcept((byte)0)
+            || WalPageReader.Read(original, offset: 0, switchOffset) is not { } beforeSwitch
         )
         {
             return null;
         }
 
-        var parent = Path.Combine(directory, WalSegment.GetName(origin.ParentTimeline, origin.SwitchPoint.Value, size));
-        if (!File.Exists(parent) || !IsShortCopy(segment, parent, (int)(origin.SwitchPoint.Value % size)))
-        {
-            return null;
-        }
-
-        File.Delete(segment);
-        UnixFileSystem.FsyncDirectory(directory);
-        return name;
-    }
-
-    private static bool IsShortCopy(string segment, string parent, int switchOffset)
-    {
-        // Nearly every segment has WAL of its own timeline, and need not be read further.
-        using var file = File.OpenHandle(segment);
-        Span<byte> header = stackalloc byte[HeaderBytes];
-        if (header[..RandomAccess.Read(file, header, switchOffset)].ContainsAnyExcept((byte)0))
-        {
-            return false;
-        }
-
         var written = File.ReadAllBytes(segment).AsSpan().TrimEnd((byte)0);
-        var original = File.ReadAllBytes(parent);
-        var shared = original.AsSpan(0, Math.Min(switchOffset, original.Length)).TrimEnd((byte)0);
-        return written.Length < shared.Length && shared.StartsWith(written);
+        var shared = beforeSwitch.AsMemory().TrimEnd((byte)0);
+        return written.Length < shared.Length && shared.Span.StartsWith(written)
+            ? new(segment, end, written.Length, shared[written.Length..])
+            : null;
     }
 }

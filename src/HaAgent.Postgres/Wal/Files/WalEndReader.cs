@@ -23,6 +23,11 @@ internal static class WalEndReader
     {
         try
         {
+            if (SwitchSegment.FindIncomplete(dataDirectory) is { } incomplete)
+            {
+                return incomplete.End;
+            }
+
             var segment = WalPageReader.FindLast(Path.Combine(dataDirectory, "pg_wal"), systemIdentifier);
             if (segment?.FindLastPage() is not { } last)
             {
