@@ -41,7 +41,7 @@ internal sealed class PostmasterLauncher(ServerContext context)
         context.Files.WriteSignalFiles(plan.IsPrimary);
         if (!plan.IsPrimary)
         {
-            SwitchSegment.FindIncomplete(context.DataDirectory)?.Complete(context.Log);
+            context.CompleteSwitchSegment();
             var archive = new ArchivedTimelines(context);
             archive.RemoveForeign(timelines);
             await archive.RestoreAsync(timelines, cancellationToken);

@@ -61,7 +61,7 @@ internal sealed class ServerPromoter(
         // An archive that hangs must leave enough time for the promotion.
         var searchTime = (deadline - context.Now) / 2;
         next = await archive.PreparePromotionAsync(next, context.Now + searchTime, cancellationToken);
-        SwitchSegment.FindIncomplete(context.DataDirectory)?.Complete(context.Log);
+        context.CompleteSwitchSegment();
         SkipUsedTimelines(control.Checkpoint.Timeline, next);
         var canUsePgCtl = context.PgCtl.CheckUsable("promote", server);
         cancellationToken.ThrowIfCancellationRequested();

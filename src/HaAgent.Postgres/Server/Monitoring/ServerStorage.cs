@@ -7,6 +7,7 @@ using HaAgent.Platform.Processes;
 using HaAgent.Postgres.Configuration.Files;
 using HaAgent.Postgres.Configuration.Settings;
 using HaAgent.Postgres.Server.Control;
+using HaAgent.Postgres.Wal.Files;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Postgres.Server.Monitoring;
@@ -77,5 +78,15 @@ internal abstract class ServerStorage : ServerClient
             File.Exists(Path.Combine(DataDirectory, PostmasterPidFile.Name))
             && OptionalRead.Run(() => PostmasterPidFile.TryRead(DataDirectory))?.Pid != Postmaster.LastExitedPid;
         return !mayBeLocked || ConnectToOwnAddress() != SocketError.Success;
+    }
+
+    /// <summary>Completes a <see cref="SwitchSegment"/>, on which a start or a promotion would fail.</summary>
+    public void CompleteSwitchSegment()
+    {
+        if (SwitchSegment.FindIncomplete(DataDirectory) is { } segment)
+        {
+            segment.Complete();
+            PgLog.SwitchSegmentCompleted(Log, Path.GetFileName(segment.FilePath));
+        }
     }
 }

@@ -1,6 +1,4 @@
 using HaAgent.Model.Values;
-using HaAgent.Postgres.Server.Monitoring;
-using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Postgres.Wal.Files;
 
@@ -48,12 +46,11 @@ internal sealed record SwitchSegment(string FilePath, WalPosition End, int Offse
     }
 
     /// <summary>Writes the missing bytes. A WAL receiver would write the same, so the server may be running.</summary>
-    public void Complete(ILogger log)
+    public void Complete()
     {
         using var file = File.OpenHandle(FilePath, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
         RandomAccess.Write(file, Missing.Span, Offset);
         RandomAccess.FlushToDisk(file);
-        PgLog.SwitchSegmentCompleted(log, Path.GetFileName(FilePath));
     }
 
     private static SwitchSegment? Compare(string segment, string original, WalPosition end, int switchOffset)

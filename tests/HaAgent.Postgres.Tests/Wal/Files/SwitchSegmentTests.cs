@@ -3,7 +3,6 @@ using HaAgent.Postgres.Server.Control;
 using HaAgent.Postgres.Wal.Files;
 using HaAgent.Shared.Servers;
 using HaAgent.Testing;
-using Microsoft.Extensions.Logging.Abstractions;
 using static HaAgent.Shared.Servers.DivergenceSetup;
 
 namespace HaAgent.Postgres.Tests.Wal.Files;
@@ -77,7 +76,7 @@ public class SwitchSegmentTests
         using var data = CreateData((Parent, "0123456789abcdefABANDONED"), (Child, content));
 
         var segment = SwitchSegment.FindIncomplete(data.Path);
-        segment?.Complete(NullLogger.Instance);
+        segment?.Complete();
 
         Assert.Equal(completed is null, segment is null);
         Assert.Equal(completed ?? content, File.ReadAllText(Path.Join(data.Path, "pg_wal", Child)).TrimEnd('\0'));
