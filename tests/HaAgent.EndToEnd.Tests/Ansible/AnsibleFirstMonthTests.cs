@@ -7,7 +7,7 @@ namespace HaAgent.EndToEnd.Tests.Ansible;
 /// Takes the cluster of docs/start/tutorial.md through its first month while clients write. The tests share one
 /// deployment and run in order, so begin with the first one that has failed.
 /// </summary>
-[TestCaseOrderer(typeof(SourceOrder))]
+[TestMethodOrderer(typeof(SourceOrder))]
 public sealed class AnsibleFirstMonthTests(TutorialDeployment deployment)
     : IClassFixture<TutorialDeployment>,
         IAsyncLifetime

@@ -7,7 +7,7 @@ namespace HaAgent.EndToEnd.Tests.Kubernetes;
 /// release and run in order, so begin with the first one that has failed.
 /// </summary>
 [Collection(nameof(KubernetesCluster))]
-[TestCaseOrderer(typeof(SourceOrder))]
+[TestMethodOrderer(typeof(SourceOrder))]
 public sealed class HelmFirstMonthTests(FirstMonthRelease fixture) : IClassFixture<FirstMonthRelease>, IAsyncLifetime
 {
     private HelmRelease Release => fixture.Release;

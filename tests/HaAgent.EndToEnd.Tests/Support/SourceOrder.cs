@@ -7,14 +7,16 @@ namespace HaAgent.EndToEnd.Tests.Support;
 /// Runs the tests of a class in the order of its source file. Use it only where the tests change one deployment that
 /// takes too long to create for each of them.
 /// </summary>
-public sealed class SourceOrder : ITestCaseOrderer
+public sealed class SourceOrder : ITestMethodOrderer
 {
-    public IReadOnlyCollection<TTestCase> OrderTestCases<TTestCase>(IReadOnlyCollection<TTestCase> testCases)
-        where TTestCase : notnull, ITestCase =>
+    public IReadOnlyCollection<TTestMethod?> OrderTestMethods<TTestMethod>(
+        IReadOnlyCollection<TTestMethod?> testMethods
+    )
+        where TTestMethod : notnull, ITestMethod =>
         [
-            .. testCases.OrderBy(test =>
-                test.SourceLineNumber
-                ?? throw new InvalidOperationException($"{test.TestCaseDisplayName} has no line number.")
+            .. testMethods.OrderBy(method =>
+                (method as IXunitTestMethod)?.FactAttributes.Single().SourceLineNumber
+                ?? throw new InvalidOperationException($"{method?.MethodName} has no line number.")
             ),
         ];
 }

@@ -1,0 +1,24 @@
+namespace HaAgent.EndToEnd.Tests.Support;
+
+/// <summary>The classes that need the order take most of an hour, so these tests check it in their place.</summary>
+[Quick]
+[TestMethodOrderer(typeof(SourceOrder))]
+public sealed class SourceOrderTests
+{
+    private static int _lastPosition;
+
+    [Fact]
+    public void RunsFirst() => AssertInOrder(1);
+
+    [Fact]
+    public void RunsSecond() => AssertInOrder(2);
+
+    [Fact]
+    public void RunsThird() => AssertInOrder(3);
+
+    [Fact]
+    public void RunsFourth() => AssertInOrder(4);
+
+    private static void AssertInOrder(int position) =>
+        Assert.InRange(Interlocked.Exchange(ref _lastPosition, position), 0, position - 1);
+}
