@@ -48,8 +48,10 @@ internal sealed class RecoveryOperator(SimCluster cluster, InvariantJudge judge)
 
     private bool TryReinitialize(SimNode leader)
     {
+        // An agent refuses the request until it has reached the DCS again.
         var waiting = cluster.Nodes.FirstOrDefault(node =>
-            FindNeedForReinit(node) is { } symptom
+            node.Agent?.StatusCache.Latest?.Cluster is not null
+            && FindNeedForReinit(node) is { } symptom
             && judge.TryExcuse(new("L1", symptom, node, $"{node} does not follow {leader}"))
         );
         if (waiting is null || !_reinitialized.Add(waiting))
