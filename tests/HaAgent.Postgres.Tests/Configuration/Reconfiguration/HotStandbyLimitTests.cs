@@ -33,7 +33,7 @@ public class HotStandbyLimitTests
         await a.StopAsync();
         await a.StartAsync(asPrimary: true);
         Assert.Equal("50", await a.QueryAsync("SHOW max_connections"));
-        await WaitForCatchUpAsync(a, b);
+        await DivergenceSetup.WaitForCatchUpAsync(replica: b, primary: a);
         await b.StopAsync();
         await b.StartAsync(asPrimary: false, a.Upstream);
         Assert.Equal("50", await b.QueryAsync("SHOW max_connections"));
@@ -75,17 +75,6 @@ public class HotStandbyLimitTests
         );
         Assert.True(applied.Succeeded, applied.Detail);
         return applied.PendingRestart;
-    }
-
-    private static async Task WaitForCatchUpAsync(TestServer primary, TestServer standby)
-    {
-        var flushed = (await primary.ProbeAsync()).Flushed;
-        await Eventually.HoldsAsync(
-            "the standby has caught up",
-            TestServer.WaitTimeout,
-            async () => (await standby.ProbeAsync()).Replayed.Value >= flushed.Value,
-            TestServer.Cancellation
-        );
     }
 
     private static JsonObject MaxConnections(int number) =>
