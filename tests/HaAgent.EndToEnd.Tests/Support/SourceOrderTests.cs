@@ -1,6 +1,6 @@
 namespace HaAgent.EndToEnd.Tests.Support;
 
-/// <summary>The classes that need the order take most of an hour, so these tests check it in their place.</summary>
+/// <summary>Checks <see cref="SourceOrder"/> quickly. The classes that rely on it take most of an hour.</summary>
 [Quick]
 [TestMethodOrderer(typeof(SourceOrder))]
 public sealed class SourceOrderTests

@@ -80,7 +80,7 @@ internal abstract class ServerStorage : ServerClient
         return !mayBeLocked || ConnectToOwnAddress() != SocketError.Success;
     }
 
-    /// <summary>Completes a <see cref="SwitchSegment"/>, on which a start or a promotion would fail.</summary>
+    /// <summary>Completes a timeline's first WAL segment, if a start or a promotion would fail on it.</summary>
     public void CompleteSwitchSegment()
     {
         if (SwitchSegment.FindIncomplete(DataDirectory) is { } segment)

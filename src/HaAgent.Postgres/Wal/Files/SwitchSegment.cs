@@ -2,7 +2,7 @@ using HaAgent.Model.Values;
 
 namespace HaAgent.Postgres.Wal.Files;
 
-/// <summary>The first segment of a timeline, if it lacks some of the WAL that precedes the switch point.</summary>
+/// <summary>The first segment of a timeline, which lacks some of the WAL that precedes the switch point.</summary>
 /// <remarks>
 /// A WAL receiver fills that segment from its beginning, although the previous timeline's segment has the same WAL. If
 /// it stops before the switch point, PostgreSQL prefers the new file all the same. A promotion then fails, and so does
@@ -16,7 +16,7 @@ internal sealed record SwitchSegment(string FilePath, WalPosition End, int Offse
     /// <summary>Enough for the start of a page header or the length of a record, neither of which is zero.</summary>
     private const int HeaderBytes = 8;
 
-    /// <summary>Returns the newest segment if it is only a short copy of the previous timeline's segment.</summary>
+    /// <summary>Returns the newest segment if it holds only the beginning of the previous timeline's.</summary>
     public static SwitchSegment? FindIncomplete(string dataDirectory)
     {
         var directory = Path.Combine(dataDirectory, "pg_wal");
