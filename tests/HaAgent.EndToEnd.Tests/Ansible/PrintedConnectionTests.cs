@@ -30,9 +30,10 @@ public sealed class PrintedConnectionTests : IAsyncDisposable
         done
         """;
 
+    /// <summary>A new cluster has a ttl of 10 s, so a stall of 6 s can fence the primary.</summary>
     private const string StopAgentRepeatedly = """
         agent=$(systemctl show --property MainPID --value haagent)
-        for seconds in 2 6 9; do
+        for seconds in 2 3 4; do
           kill -STOP $agent
           sleep $seconds
           kill -CONT $agent
