@@ -27,7 +27,11 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
     /// <summary>Clients write at least every 200 ms, so a longer gap is an outage.</summary>
     private static readonly TimeSpan MinOutage = TimeSpan.FromSeconds(1);
 
+    /// <summary>The default of <c>haagent.min_failover_interval</c>.</summary>
+    private static readonly TimeSpan MinFailoverInterval = TimeSpan.FromMinutes(5);
+
     private string? _lastLeader;
+    private (SimNode Node, TimeSpan At)? _lastStepDown;
     private SimNode? _lastPrimary;
     private WalPosition _primaryPosition;
     private TimeSpan _servedAt;
@@ -65,6 +69,14 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
 
     public void OnLockAcquired(string holder) => _lastLeader = holder;
 
+    public void OnLockReleased(SimNode node)
+    {
+        if (node.Server.Faults.HasDiskFault)
+        {
+            _lastStepDown = (node, Now);
+        }
+    }
+
     public void OnCommitAcknowledged(CommitAck ack)
     {
         if (ack.Server.Instance is not { CanServeNewConnections: true })
@@ -98,7 +110,7 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
         var elapsed = Now - _sampledAt;
         _sampledAt = Now;
         RecordPrimary();
-        if (!_isChecking || IsServing || IsWaitingForPostgres() || IsStrictPrimaryIsolated())
+        if (!_isChecking || IsServing || IsWaitingForPostgres() || IsStrictPrimaryIsolated() || IsStepDownTooSoon())
         {
             return;
         }
@@ -133,6 +145,14 @@ internal sealed class WriteRecoveryChecker(SimCluster cluster)
             !primary.SyncRep.IsCheckpointerIdle
             || (IsStrict && cluster.Nodes.Any(node => IsHealthy(node) && node.Server.Tool is not null))
         );
+
+    /// <summary>A leader with a faulty disk yields to a member that it cannot poll only once per interval.</summary>
+    private bool IsStepDownTooSoon() =>
+        _lastStepDown is var (leader, at)
+        && leader == cluster.LeaderNode
+        && leader.Server.Faults.HasDiskFault
+        && Now - at < MinFailoverInterval
+        && !GetConnectedPeers(leader).Any(peer => IsHealthy(peer) && peer.Host.AcceptsRestRequests);
 
     private bool HasImpairedStandby() =>
         cluster.Nodes.Any(node => node != _lastPrimary && !(IsHealthy(node) && CanBePolled(node)));

@@ -356,6 +356,7 @@ internal sealed class InvariantMonitor
             if (change.Cause.Kind == KeyChangeCause.Client && _cluster.Find(before) is { } released)
             {
                 _handovers.OnLockReleased(released);
+                WriteRecovery.OnLockReleased(released);
             }
 
             return;
