@@ -16,7 +16,7 @@ internal sealed record SwitchSegment(string FilePath, WalPosition End, int Offse
     /// <summary>Enough for the start of a page header or the length of a record, neither of which is zero.</summary>
     private const int HeaderBytes = 8;
 
-    /// <summary>Returns the newest segment if it holds only the beginning of the previous timeline's.</summary>
+    /// <summary>Returns the newest segment if it holds only a part of the previous timeline's.</summary>
     public static SwitchSegment? FindIncomplete(string dataDirectory)
     {
         var directory = Path.Combine(dataDirectory, "pg_wal");
@@ -67,8 +67,23 @@ internal sealed record SwitchSegment(string FilePath, WalPosition End, int Offse
 
         var written = File.ReadAllBytes(segment).AsSpan().TrimEnd((byte)0);
         var shared = beforeSwitch.AsMemory().TrimEnd((byte)0);
-        return written.Length < shared.Length && shared.Span.StartsWith(written)
-            ? new(segment, end, written.Length, shared[written.Length..])
+        var intact = shared.Span.CommonPrefixLength(written);
+        return intact < shared.Length && IsPartialCopy(written, shared.Span)
+            ? new(segment, end, intact, shared[intact..])
             : null;
+    }
+
+    /// <summary>A power failure can lose any block that was not flushed, not only the last ones.</summary>
+    private static bool IsPartialCopy(ReadOnlySpan<byte> copy, ReadOnlySpan<byte> original)
+    {
+        for (var i = 0; i < copy.Length; i++)
+        {
+            if (i == original.Length || (copy[i] != 0 && copy[i] != original[i]))
+            {
+                return false;
+            }
+        }
+
+        return true;
     }
 }

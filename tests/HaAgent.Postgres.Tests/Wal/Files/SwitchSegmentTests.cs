@@ -67,11 +67,14 @@ public class SwitchSegmentTests
     [Theory]
     [InlineData("", "0123456789abcdef")]
     [InlineData("01234567", "0123456789abcdef")]
+    [InlineData("01\0\04567", "0123456789abcdef")]
+    [InlineData("01\0\0456789abcdef", "0123456789abcdef")]
+    [InlineData("01\0\0XXXX", null)]
     [InlineData("0123456789abcdef", null)]
     [InlineData("0123456789abcdefNEW", null)]
     [InlineData("0123XXXX", null)]
     [InlineData("01234567\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0NEW", null)]
-    public void CompletesOnlyAShortCopyOfTheParent(string content, string? completed)
+    public void CompletesOnlyAPartialCopyOfTheParent(string content, string? completed)
     {
         using var data = CreateData((Parent, "0123456789abcdefABANDONED"), (Child, content));
 
