@@ -137,17 +137,10 @@ internal sealed class LeaveCommand(SetupPlan plan)
 
         await SqlShell.Local(host.Cluster.Port).TryAsync("CHECKPOINT", TimeSpan.FromHours(1));
 
-        // The agent may create standby.signal to fence the server. The cluster has just shown no other primary, so the
-        // file can be removed. After an earlier handover, only an operator can have created it, and it must stay.
-        string[][] unfence = isRepeated
-            ? []
-            :
-            [
-                ["rm", "-f", $"{host.DataDirectory}/standby.signal"],
-            ];
+        string[][] release = isRepeated ? [] : GetReleaseCommands(server);
         await HostShell.RunToCompletionAsync([
             ["systemctl", "stop", AgentService.Unit],
-            .. unfence,
+            .. release,
             ["systemctl", "disable", AgentService.Unit],
             .. installs,
             ["rm", "-f", $"{target}/postgresql.base.conf"],
@@ -156,12 +149,33 @@ internal sealed class LeaveCommand(SetupPlan plan)
         ]);
     }
 
+    /// <summary>Returns the commands that end what the stopped agent may have left in the data directory.</summary>
+    /// <remarks>
+    /// If the cluster was paused after the check, the server still runs. The agent may also have fenced it with
+    /// standby.signal, which can be removed because the cluster has just shown no other primary.
+    /// </remarks>
+    private static string[][] GetReleaseCommands(DistributionServer server)
+    {
+        const string StopIfRunning = """! "$0" status -D "$1" || "$0" stop -D "$1" --mode fast --timeout 3600""";
+        var program = $"{PostgresPrograms.GetDirectory(server.Version)}/pg_ctl";
+        var stop = HostShell.AsPostgres("sh", "-c", StopIfRunning, program, server.DataDirectory);
+        return
+        [
+            [stop.Program, .. stop.Arguments],
+            ["rm", "-f", $"{server.DataDirectory}/standby.signal"],
+        ];
+    }
+
     private static async Task VerifyAsync(HostState host, DistributionServer server)
     {
         var shell = SqlShell.Local(host.Cluster.Port);
         var advice = $"Correct the cause in {server.ConfigDirectory}, and run 'systemctl restart {server.Unit}'.";
         await Waiting.UntilAsync(
-            async () => await shell.FindCommitProblemAsync() is null ? null : $"The server is down. {advice}",
+            async () =>
+                await HostShell.ReadPropertyAsync(server.Unit, "ActiveState") == "active"
+                && await shell.FindCommitProblemAsync() is null
+                    ? null
+                    : $"{server.Unit} does not run the server. {advice}",
             StartTimeout,
             server.Unit
         );
