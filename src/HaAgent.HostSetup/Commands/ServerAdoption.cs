@@ -19,14 +19,23 @@ internal sealed class ServerAdoption(HostState host)
 
     private string HbaFile => $"{_server.ConfigDirectory}/pg_hba.conf";
 
-    /// <summary>The files that the handover or the agent changes.</summary>
+    private string BaseFile => $"{_server.ConfigDirectory}/postgresql.base.conf";
+
+    /// <summary>The files that the handover or the agent changes, in the order in which they are restored.</summary>
     private string[] ChangedFiles =>
         [
             $"{_server.ConfigDirectory}/postgresql.conf",
             HbaFile,
-            _server.StartFile,
             $"{_server.DataDirectory}/postgresql.auto.conf",
+            _server.StartFile,
         ];
+
+    /// <summary>
+    /// Whether the handover or the agent has changed a file. Until then, an operator may still edit the server's files,
+    /// so what an interrupted command has saved or read is outdated.
+    /// </summary>
+    private bool HasChangedFiles =>
+        File.Exists(HostFiles.Configuration) && (DistributionServers.WasStopped(_server) || File.Exists(BaseFile));
 
     /// <summary>Finds the server, and checks that it can be adopted.</summary>
     /// <exception cref="SetupException">It cannot.</exception>
@@ -82,8 +91,8 @@ internal sealed class ServerAdoption(HostState host)
 
     public async Task PlanAsync(SetupPlan plan, ClusterAccess access)
     {
-        // The configuration is written after the preparation, and the handover ends by enabling the agent.
-        var isPrepared = File.Exists(HostFiles.Configuration);
+        // The handover ends by enabling the agent.
+        var isPrepared = HasChangedFiles;
         var isHandedOver =
             isPrepared && await HostShell.ReadPropertyAsync(AgentService.Unit, "UnitFileState") == "enabled";
         if (!isPrepared)
@@ -108,12 +117,12 @@ internal sealed class ServerAdoption(HostState host)
         host.Save(HostStage.Reverting);
         await AgentService.DisableAsync();
         var shell = SqlShell.Local(host.Cluster.Port);
-        if (File.Exists(HostFiles.Configuration))
+        if (HasChangedFiles)
         {
             await RestoreFilesAsync();
-            await HostShell.SystemctlAsync("daemon-reload");
         }
 
+        await HostShell.SystemctlAsync("daemon-reload");
         if ((await shell.TryAsync("SELECT")).Problem is not null)
         {
             await HostShell.SystemctlAsync("restart", _server.Unit);
@@ -164,6 +173,7 @@ internal sealed class ServerAdoption(HostState host)
     private async Task PrepareAsync()
     {
         await AgentService.DisableAsync();
+        AgentService.Uninstall();
         Directory.CreateDirectory(SavedDirectory, HostFiles.Private | UnixFileMode.UserExecute);
         HostFiles.Delete(HostFiles.List(SavedDirectory));
         foreach (var path in ChangedFiles.Where(File.Exists))
@@ -209,18 +219,18 @@ internal sealed class ServerAdoption(HostState host)
                 )
             )
             .ToList();
+
+        // HasChangedFiles must stay true until the last step, so that a repeated command completes the others.
+        await MemberData.DeleteAgentFilesAsync(_server.DataDirectory);
         await SystemUser.AsPostgresAsync(() =>
         {
+            HostFiles.Delete($"{_server.DataDirectory}/standby.signal");
             saved.ForEach(file => AtomicFile.WriteIfDifferent(file.Path, file.Content, file.Mode));
             HostFiles.Delete(
                 ChangedFiles.Except(saved.Select(file => file.Path)).Where(path => path == _server.StartFile)
             );
-            HostFiles.Delete(
-                $"{_server.ConfigDirectory}/postgresql.base.conf",
-                $"{_server.DataDirectory}/standby.signal"
-            );
+            HostFiles.Delete(BaseFile);
         });
-        await MemberData.DeleteAgentFilesAsync(_server.DataDirectory);
     }
 
     private static string GetSavedPath(string path) => $"{SavedDirectory}/{Path.GetFileName(path)}";

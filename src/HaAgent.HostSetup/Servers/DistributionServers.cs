@@ -7,6 +7,8 @@ namespace HaAgent.HostSetup.Servers;
 /// <summary>The servers that Debian's <c>postgresql-common</c> knows on this host.</summary>
 internal static class DistributionServers
 {
+    private const string DisabledMode = "disabled\n";
+
     /// <summary>Users' objects have an OID from 16384 on.</summary>
     private const string HasObjectsQuery = """
         SELECT max(oid) >= 16384 FROM (SELECT oid FROM pg_database UNION ALL SELECT oid FROM pg_roles
@@ -90,9 +92,13 @@ internal static class DistributionServers
                 $"{server.Version}",
                 server.Name,
             ],
-            await StageAsync(server.StartFile, "disabled\n", HostFiles.Public),
+            await StageAsync(server.StartFile, DisabledMode, HostFiles.Public),
             ["systemctl", "daemon-reload"],
         ];
+
+    /// <summary>Returns whether the commands of <see cref="PrepareStopAsync"/> have run.</summary>
+    public static bool WasStopped(DistributionServer server) =>
+        File.Exists(server.StartFile) && File.ReadAllText(server.StartFile) == DisabledMode;
 
     /// <summary>
     /// Writes the next content of a file of <c>postgres</c>, and returns the command that installs it.

@@ -32,6 +32,19 @@ public sealed class AdoptedServerTests : IAsyncDisposable
         UNION ALL SELECT system_identifier::text FROM pg_control_system()
         """;
 
+    /// <summary>Holds a command in the checkpoint before its handover, and runs another command meanwhile.</summary>
+    private const string DefineDuringCheckpoint = """
+        during_checkpoint() {
+          checkpointer=$(pgrep -f '^postgres: .*checkpointer')
+          kill -STOP $checkpointer
+          $1 --yes &
+          until pgrep -f '^postgres: .*CHECKPOINT'; do kill -0 $! || return; sleep 0.1; done
+          eval "$2"
+          kill -CONT $checkpointer
+          wait $!
+        }
+        """;
+
     private const string HashFiles = "find /etc/postgresql -type f -exec sha256sum {} + | sort";
     private const string Roles = "SELECT string_agg(rolname, ' ' ORDER BY rolname) FROM pg_roles";
 
@@ -108,6 +121,41 @@ public sealed class AdoptedServerTests : IAsyncDisposable
         await _site.RunAsync("node2", "haagent leave");
         await clients.AssertNoLossAsync("leave on a host that has joined");
         Assert.Equal(before.Item2, await _site["node2"].QueryAsync(KeptState));
+    }
+
+    [Fact(Explicit = true)]
+    public async Task KeepsEditsAfterAnInterruption_AndLeavesDespiteALatePause()
+    {
+        const string Interrupt = "during_checkpoint 'haagent init demo --adopt' 'kill -KILL $!' || test $? = 137";
+        const string FailAgent = "/run/systemd/system/haagent.service.d/test.conf";
+        await _site.StartAsync(AnsibleSite.Debian12, count: 1);
+        await First.RunAsync(CreateProductionServer);
+
+        await _site.RunAsync("node1", $"{DefineDuringCheckpoint}\n{Interrupt}");
+        await First.RunAsync("echo 'host all all 10.9.0.0/24 reject' >>/etc/postgresql/15/main/pg_hba.conf");
+        await First.QueryAsync("ALTER SYSTEM SET work_mem = '11MB'");
+        await First.QueryAsync("SELECT pg_reload_conf()");
+        var edited = (await First.RunAsync(HashFiles), await First.QueryAsync(KeptState));
+        await First.RunAsync($"printf '[Service]\\nExecStartPre=false\\n' | install -D /dev/stdin {FailAgent}");
+        Assert.Contains(
+            "runs the server as before",
+            await _site.RunAsync("node1", "! haagent init demo --adopt 2>&1"),
+            StringComparison.Ordinal
+        );
+        Assert.Equal(edited, (await First.RunAsync(HashFiles), await First.QueryAsync(KeptState)));
+
+        await _site.RunAsync("node1", $"rm {FailAgent}\n{DefineDuringCheckpoint}\n{Interrupt}");
+        await First.RunAsync(
+            "echo max_connections=170 >>/etc/postgresql/15/main/conf.d/own.conf; systemctl restart postgresql@15-main"
+        );
+        await _site.RunAsync("node1", "haagent init demo --adopt");
+        Assert.Equal("170", await First.QueryAsync("SHOW max_connections"));
+
+        await _site.RunAsync(
+            "node1",
+            $"{DefineDuringCheckpoint}\nduring_checkpoint 'haagent leave' 'haagentctl pause --wait'"
+        );
+        await First.RunAsync("systemctl is-active postgresql@15-main; pg_lsclusters | grep online");
     }
 
     [Fact(Explicit = true)]
