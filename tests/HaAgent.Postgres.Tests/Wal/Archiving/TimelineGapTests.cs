@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Shared.Servers;
 using HaAgent.Testing;
+using HaAgent.Testing.Postgres;
 using static HaAgent.Shared.Servers.TestServer;
 
 namespace HaAgent.Postgres.Tests.Wal.Archiving;
@@ -19,6 +20,7 @@ public class TimelineGapTests
     [InlineData(RefuseToOverwrite, null)]
     public async Task PlainRecoveryReachesNewTimeline(string archiveCommand, string? restoreCommand)
     {
+        Assert.SkipWhen(PostgresInstallation.Major < 14, "A reload changes restore_command only from PostgreSQL 14 on");
         await using var a = await StartPrimaryAsync();
         await using var b = await StartStandbyAsync(a, archiveCommand, restoreCommand);
         await using var backup = await a.StartReplicaAsync("backup");
@@ -88,7 +90,10 @@ public class TimelineGapTests
             async () =>
             {
                 await c.ProbeAsync();
-                await c.QueryAsync("SELECT pg_reload_conf()::text"); // This wakes the archiver.
+
+                // In PostgreSQL 13, a reload does not wake the archiver, but a completed segment does.
+                await UnarchivedWalTests.WriteAsync(b);
+                await Task.Delay(TimeSpan.FromSeconds(1), Cancellation);
                 return File.Exists(GetArchivePath(c, "c-00000004.history"));
             },
             Cancellation
