@@ -83,7 +83,8 @@ internal sealed class PackageContents(Release release, PackageFormat format, Pac
             var file in Directory.GetFiles(Path.Join(Paths.Packaging, directory), "*", SearchOption.AllDirectories)
         )
         {
-            Action<string, string> add = Path.GetExtension(file) == ".sh" ? tree.AddExecutable : tree.AddFile;
+            var isProgram = File.ReadAllBytes(file).StartsWith("#!"u8);
+            Action<string, string> add = isProgram ? tree.AddExecutable : tree.AddFile;
             add($"{_usr}share/haagent/{Path.GetRelativePath(Paths.Packaging, file)}", file);
         }
     }
