@@ -137,6 +137,8 @@ internal sealed class LeaveCommand(SetupPlan plan)
 
         await SqlShell.Local(host.Cluster.Port).TryAsync("CHECKPOINT", TimeSpan.FromHours(1));
 
+        // After an earlier handover, the distribution's service may run the server, and only an operator can have
+        // created standby.signal. Both must stay.
         string[][] release = isRepeated ? [] : GetReleaseCommands(server);
         await HostShell.RunToCompletionAsync([
             ["systemctl", "stop", AgentService.Unit],
@@ -149,7 +151,7 @@ internal sealed class LeaveCommand(SetupPlan plan)
         ]);
     }
 
-    /// <summary>Returns the commands that end what the stopped agent may have left in the data directory.</summary>
+    /// <summary>Returns the commands that stop a server that is still running, and remove standby.signal.</summary>
     /// <remarks>
     /// If the cluster was paused after the check, the server still runs. The agent may also have fenced it with
     /// standby.signal, which can be removed because the cluster has just shown no other primary.

@@ -220,7 +220,7 @@ internal sealed class ServerAdoption(HostState host)
             )
             .ToList();
 
-        // HasChangedFiles must stay true until the last step, so that a repeated command completes the others.
+        // Keep this order: start.conf and postgresql.base.conf tell a repeated command that files are left to restore.
         await MemberData.DeleteAgentFilesAsync(_server.DataDirectory);
         await SystemUser.AsPostgresAsync(() =>
         {
