@@ -158,7 +158,9 @@ internal sealed class LeaveCommand(SetupPlan plan)
     /// </remarks>
     private static string[][] GetReleaseCommands(DistributionServer server)
     {
-        const string StopIfRunning = """! "$0" status -D "$1" || "$0" stop -D "$1" --mode fast --timeout 3600""";
+        // Only the exit status 3 means that no server runs.
+        const string StopIfRunning =
+            """command "$0" status -D "$1"; test $? = 3 || "$0" stop -D "$1" --mode fast --timeout 3600""";
         var program = $"{PostgresPrograms.GetDirectory(server.Version)}/pg_ctl";
         var stop = HostShell.AsPostgres("sh", "-c", StopIfRunning, program, server.DataDirectory);
         return
@@ -174,10 +176,16 @@ internal sealed class LeaveCommand(SetupPlan plan)
         var advice = $"Correct the cause in {server.ConfigDirectory}, and run 'systemctl restart {server.Unit}'.";
         await Waiting.UntilAsync(
             async () =>
-                await HostShell.ReadPropertyAsync(server.Unit, "ActiveState") == "active"
-                && await shell.FindCommitProblemAsync() is null
-                    ? null
-                    : $"{server.Unit} does not run the server. {advice}",
+            {
+                if (await HostShell.ReadPropertyAsync(server.Unit, "ActiveState") != "active")
+                {
+                    return $"{server.Unit} does not run the server. {advice}";
+                }
+
+                return await shell.FindCommitProblemAsync() is { } problem
+                    ? $"The server does not commit: {problem.TrimEnd('.')}. {advice}"
+                    : null;
+            },
             StartTimeout,
             server.Unit
         );
