@@ -20,7 +20,7 @@ internal enum Symptom
     PrimaryStopped,
     LostCommit,
 
-    /// <summary><c>/sync</c> or an election could have lost a commit.</summary>
+    /// <summary><c>/sync</c>, an election or a diverged standby could have lost a commit.</summary>
     CommitAtRisk,
 
     /// <summary>The server became writable although a record or a member showed that it lacks WAL.</summary>

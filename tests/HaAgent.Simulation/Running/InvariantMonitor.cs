@@ -202,7 +202,10 @@ internal sealed class InvariantMonitor
             }
         };
         servers.MissingWalConfirmed += standby =>
-            _cluster.Violations.Add("S4", $"{standby.Name} has diverged, and confirms commits that it lacks");
+        {
+            var message = $"{standby.Name} has diverged, and confirms commits that it lacks";
+            Judge.Report(new("S4", Symptom.CommitAtRisk, GetNode(standby), message));
+        };
         servers.RewindStarted += (target, _) => _dataRemoval.OnDataDestroyed(GetNode(target), "rewound");
         servers.Discarded += (server, _) =>
         {
