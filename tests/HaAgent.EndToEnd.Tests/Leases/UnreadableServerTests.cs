@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using HaAgent.EndToEnd.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Postgres;
 using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Leases;
@@ -47,7 +48,8 @@ public class UnreadableServerTests : ClusterTestBase
     {
         await PrepareAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
         var node = Cluster.Nodes[0];
-        var executable = CopyServerExecutable(node);
+        var executable = PostgresInstallation.CopyServer(node.RootDirectory);
+        ServiceUser.TakeOwnership(executable);
         var section = new JsonObject { ["bin_name"] = new JsonObject { ["postgres"] = executable } };
         node.WriteConfiguration(node.Configuration with { LocalOverrides = new() { ["postgresql"] = section } });
         node.Start();
@@ -77,20 +79,6 @@ public class UnreadableServerTests : ClusterTestBase
             (await Cluster.GetWritableNodesAsync()).Count == 1
         );
         await AssertNoSplitBrainAsync();
-    }
-
-    /// <summary>The server finds its other files by their paths relative to the executable.</summary>
-    private static string CopyServerExecutable(TestNode node)
-    {
-        var copy = Path.Join(node.RootDirectory, "programs");
-        var directory = node.Configuration.BinDirectory;
-        Directory.CreateDirectory(Path.Join(copy, "bin"));
-        Directory.CreateSymbolicLink(Path.Join(copy, "lib"), Path.Join(directory, "../lib"));
-        Directory.CreateSymbolicLink(Path.Join(copy, "share"), Path.Join(directory, "../share"));
-        var executable = Path.Join(copy, "bin/postgres");
-        TestExecutable.Copy(Path.Join(directory, "postgres"), executable);
-        ServiceUser.TakeOwnership(executable);
-        return executable;
     }
 
     private static async Task RestartUnderOtherGroupAsync(TestNode node, params string[] wrapper)

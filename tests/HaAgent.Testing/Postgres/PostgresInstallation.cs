@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
+using HaAgent.Testing.Processes;
 
 namespace HaAgent.Testing.Postgres;
 
@@ -42,6 +43,19 @@ public static partial class PostgresInstallation
             .Range(OldestSupported, NewestSupported - OldestSupported + 1)
             .Select(major => Path.Join(root, $"{major}", "bin"))
             .LastOrDefault(directory => File.Exists(Path.Join(directory, "postgres")));
+
+    /// <summary>Copies the server's executable to a new directory below the given one, and returns its path.</summary>
+    /// <remarks>The server finds its libraries and its other files by their paths relative to the executable.</remarks>
+    public static string CopyServer(string directory, string name = "postgres")
+    {
+        var copy = Path.Join(directory, "programs");
+        Directory.CreateDirectory(Path.Join(copy, "bin"));
+        Directory.CreateSymbolicLink(Path.Join(copy, "lib"), Path.Join(BinDirectory, "../lib"));
+        Directory.CreateSymbolicLink(Path.Join(copy, "share"), Path.Join(BinDirectory, "../share"));
+        var executable = Path.Join(copy, "bin", name);
+        TestExecutable.Copy(Path.Join(BinDirectory, "postgres"), executable);
+        return executable;
+    }
 
     private static int ReadMajorVersion()
     {

@@ -120,8 +120,7 @@ public class FailedReadingTests
     /// <summary>Like one with file capabilities, a process is not dumpable if its executable is unreadable.</summary>
     private static async Task<int> RestartNonDumpableAsync(TestServer server)
     {
-        var program = Path.Combine(server.RootDirectory, "postgres");
-        File.Copy(Path.Combine(PostgresInstallation.BinDirectory, "postgres"), program);
+        var program = PostgresInstallation.CopyServer(server.RootDirectory);
         File.SetUnixFileMode(program, UnixFileMode.UserExecute);
 
         // PostgreSQL finds its installation through the first argument.

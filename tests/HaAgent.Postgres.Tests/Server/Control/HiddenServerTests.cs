@@ -109,8 +109,7 @@ public sealed class HiddenServerTests : IAsyncLifetime
         await _node.StopAsync();
         await PollAsync();
         var original = Path.Combine(PostgresInstallation.BinDirectory, "postgres");
-        var program = Path.Combine(_node.RootDirectory, "hidden");
-        TestExecutable.Copy(original, program);
+        var program = PostgresInstallation.CopyServer(_node.RootDirectory, "hidden");
         var data = _node.Options.DataDirectory;
         const string Script = """exec -a "$0" "$1" -D "$2" -h '' &>/dev/null""";
         _hidden = Process.Start("unshare", ["-Uci", "bash", "-c", Script, original, program, data]);
