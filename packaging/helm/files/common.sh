@@ -30,8 +30,11 @@ wait_for() {
   done
 }
 
+# Usage: retry COMMAND... haagentctl gives the API server five seconds, and one slow response must not fail a release.
+retry() { "$@" || "$@" || "$@"; }
+
 # Usage: list_members JQ_CONDITION [JQ_OUTPUT]
-list_members() { haagentctl list --extended --format json | jq --raw-output ".[] | select($1) | ${2:-.Member}"; }
+list_members() { retry haagentctl list --extended --format json | jq --raw-output ".[] | select($1) | ${2:-.Member}"; }
 find_leader() { list_members "$working_leader"; }
 
 # The record of a lost member says "streaming" until it expires, so each member must also respond. The request has no

@@ -35,9 +35,11 @@ is_paused() { grep --quiet --line-regexp 'pause: true' <<<"$previous"; }
 get_postgresql_section() { sed --quiet '/^postgresql:/,/^[a-z]/p' <<<"$1"; }
 has_changed_postgresql() { [[ $(get_postgresql_section "$written") != "$(get_postgresql_section "$previous")" ]]; }
 
+restore_previous() { haagentctl edit-config --replace - --force --quiet --reason Helm <<<"$previous"; }
+
 undo_and_fail() {
-  if [[ $written != "$previous" && $(haagentctl show-config) == "$written" ]]; then
-    haagentctl edit-config --replace - --force --quiet --reason Helm <<<"$previous"
+  if [[ $written != "$previous" && $(retry haagentctl show-config) == "$written" ]]; then
+    retry restore_previous
     die "$* The change of dynamicConfig is undone."
   fi
   die "$*"
@@ -169,7 +171,9 @@ replace_pods() {
 }
 
 check_leader() {
-  [[ -n $(find_leader) ]] || undo_and_fail 'The cluster has no leader. If you have lowered replicas, return to the' \
+  local leader
+  leader=$(find_leader) # A reading that fails ends the Job, and undoes nothing.
+  [[ -n $leader ]] || undo_and_fail 'The cluster has no leader. If you have lowered replicas, return to the' \
     "previous number. Otherwise run 'haagentctl doctor' in a Pod."
 }
 
@@ -206,8 +210,8 @@ if [[ -n $outdated ]] && is_paused; then
   die "The cluster is paused. Run 'haagentctl resume', and upgrade again."
 fi
 
-haagentctl edit-config --apply /etc/haagent/dynamic.yml --prune --force --quiet --reason Helm
-written=$(haagentctl show-config)
+retry haagentctl edit-config --apply /etc/haagent/dynamic.yml --prune --force --quiet --reason Helm
+written=$(retry haagentctl show-config)
 ((replicas > 0)) || exit 0
 
 replace_pods
@@ -223,12 +227,13 @@ elif ! wait_for_members stays_healthy; then
     "Repair them as the lines above or 'haagentctl doctor' in a Pod advise, and upgrade again."
 fi
 
-if has_changed_postgresql || [[ -n $(list_members 'has("Pending restart")') ]]; then
+awaiting_restart=$(list_members 'has("Pending restart")')
+if has_changed_postgresql || [[ -n $awaiting_restart ]]; then
   restart_members
 fi
 
 if [[ ${3:-} == backup ]]; then
-  backups=$(haagentctl backup list --format json | jq length)
+  backups=$(retry haagentctl backup list --format json | jq length)
   ((backups == 0)) || exit 0
   haagentctl backup create --force --reason Helm ||
     die 'The first backup has failed. If the repository holds an earlier cluster of this name, set another repo1-path.'

@@ -145,6 +145,25 @@ public sealed class KubernetesFaultTests(KubernetesCluster cluster)
     }
 
     [Fact(Explicit = true)]
+    public async Task UpgradesRelease_WhenOneRequestOfItsJobTimesOut()
+    {
+        await using var release = new HelmRelease(cluster);
+        await release.RunAsync(
+            """
+            deploy --set replicas=1
+            deploy --set dynamicConfig.maximum_lag_on_failover=12345 &
+            timeout 120 sh -c 'until pkill -STOP --full "^haagentctl edit-config"; do :; done'
+            pkill -STOP --full ^kube-apiserver
+            pkill -CONT -x haagentctl
+            sleep 7
+            pkill -CONT --full ^kube-apiserver
+            wait $!
+            prints 12345 ctl show-config
+            """
+        );
+    }
+
+    [Fact(Explicit = true)]
     public async Task KeepsOneWriter_WhenRecordOfIsolatedLeaderIsLost()
     {
         const string IsolateLeader = """
