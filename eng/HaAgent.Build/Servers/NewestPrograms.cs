@@ -15,20 +15,12 @@ internal static class NewestPrograms
     public static async Task<Dictionary<string, string>> GetEnvironmentAsync(CancellationToken cancellation)
     {
         var postgres = await PostgresVersions.GetAsync(PostgresVersions.Supported[^1], cancellation);
-        var pgBouncer = await PostgresVersions.GetNewestAsync(PgBouncer, cancellation);
-        var pgBackRest = await PostgresVersions.GetNewestAsync(PgBackRest, cancellation);
-
-        // The programs of the dependencies are beside these two, and may not run on this system.
-        var links = Path.Join(PostgresVersions.Downloads, "newest");
-        Paths.DeleteDirectory(links);
-        Directory.CreateDirectory(links);
-        File.CreateSymbolicLink(Path.Join(links, "pgbouncer"), pgBouncer);
-        File.CreateSymbolicLink(Path.Join(links, "pgbackrest"), pgBackRest);
+        var links = await LinkAsync([PgBouncer, PgBackRest], cancellation);
 
         await using var scope = new ProcessScope();
         await PrintVersionAsync(Path.Join(postgres.BinDirectory, "postgres"), "--version");
-        await PrintVersionAsync(pgBouncer, "--version");
-        await PrintVersionAsync(pgBackRest, "version");
+        await PrintVersionAsync(Path.Join(links, "pgbouncer"), "--version");
+        await PrintVersionAsync(Path.Join(links, "pgbackrest"), "version");
         return new()
         {
             ["HAAGENT_TEST_PG_BIN"] = postgres.BinDirectory,
@@ -40,5 +32,22 @@ internal static class NewestPrograms
             var version = await scope.RunQuietlyAsync(new Invocation(program, [argument]), cancellation);
             Console.WriteLine($"  {version.Trim().ReplaceLineEndings(", ")}");
         }
+    }
+
+    /// <summary>Downloads the programs once, and returns a directory for <c>PATH</c> that has only them.</summary>
+    /// <remarks>The programs of their dependencies are unpacked beside them, and may not run on this system.</remarks>
+    /// <exception cref="BuildException">A download failed.</exception>
+    public static async Task<string> LinkAsync(string[] programs, CancellationToken cancellation)
+    {
+        var links = Path.Join(PostgresVersions.Downloads, "newest");
+        Paths.DeleteDirectory(links);
+        Directory.CreateDirectory(links);
+        foreach (var program in programs)
+        {
+            var target = await PostgresVersions.GetNewestAsync(program, cancellation);
+            File.CreateSymbolicLink(Path.Join(links, Path.GetFileName(program)), target);
+        }
+
+        return links;
     }
 }

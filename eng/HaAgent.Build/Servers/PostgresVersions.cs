@@ -23,6 +23,9 @@ internal static class PostgresVersions
             ? new ServerInstallation($"postgresql-{major}", GetDebianDirectory(major))
             : await DownloadAsync(major, cancellation);
 
+    /// <summary>Returns whether a version is newer than all installed ones, and so than the installed tools.</summary>
+    public static bool IsNewerThanInstalled(int major) => major > Supported.LastOrDefault(IsInstalled);
+
     private static string GetDebianDirectory(int major) => $"/usr/lib/postgresql/{major}/bin";
 
     private static bool IsInstalled(int major) => File.Exists(Path.Join(GetDebianDirectory(major), "postgres"));

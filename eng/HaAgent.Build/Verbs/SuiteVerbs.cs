@@ -163,10 +163,20 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
         try
         {
             var postgres = await PostgresVersions.GetAsync(major, cancellation);
-            var runner = new TestRunner(_summary, _newResults, cancellation);
-            await runner.RunAsync(Suites.Postgres.WithPostgres(postgres));
-            await runner.RunAsync(Suites.Features.WithPostgres(postgres));
-            await runner.RunAsync(Suites.PostgresCompatibility.WithPostgres(postgres));
+            TestSuite[] suites = [Suites.Postgres, Suites.Features, Suites.PostgresCompatibility];
+            suites = [.. suites.Select(suite => suite.WithPostgres(postgres))];
+
+            // pgBackRest refuses a version of PostgreSQL that was released after it.
+            if (PostgresVersions.IsNewerThanInstalled(major))
+            {
+                var links = await NewestPrograms.LinkAsync([NewestPrograms.PgBackRest], cancellation);
+                suites =
+                [
+                    .. suites.Select(suite => suite.WithVariable("PATH", $"{links}:{suite.Environment["PATH"]}")),
+                ];
+            }
+
+            await new TestRunner(_summary, _newResults, cancellation).RunInTurnAsync(suites);
         }
         catch (BuildException e)
         {
