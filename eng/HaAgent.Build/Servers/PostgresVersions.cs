@@ -23,7 +23,7 @@ internal static class PostgresVersions
             ? new ServerInstallation($"postgresql-{major}", GetDebianDirectory(major))
             : await DownloadAsync(major, cancellation);
 
-    /// <summary>Returns whether a version is newer than all installed ones, and so than the installed tools.</summary>
+    /// <summary>Returns whether a major version is newer than every installed version of PostgreSQL.</summary>
     public static bool IsNewerThanInstalled(int major) => major > Supported.LastOrDefault(IsInstalled);
 
     private static string GetDebianDirectory(int major) => $"/usr/lib/postgresql/{major}/bin";

@@ -30,7 +30,8 @@ wait_for() {
   done
 }
 
-# Usage: retry COMMAND... haagentctl gives the API server five seconds, and one slow response must not fail a release.
+# Usage: retry COMMAND... Tries the command up to three times, so it must be safe to repeat. A request of haagentctl to
+# the API server times out after five seconds, and one such timeout must not fail the installation or the upgrade.
 retry() { "$@" || "$@" || "$@"; }
 
 # Usage: list_members JQ_CONDITION [JQ_OUTPUT]

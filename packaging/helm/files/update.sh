@@ -172,7 +172,7 @@ replace_pods() {
 
 check_leader() {
   local leader
-  leader=$(find_leader) # A reading that fails ends the Job, and undoes nothing.
+  leader=$(find_leader) # If the cluster cannot be read, the Job fails here without reverting the configuration.
   [[ -n $leader ]] || undo_and_fail 'The cluster has no leader. If you have lowered replicas, return to the' \
     "previous number. Otherwise run 'haagentctl doctor' in a Pod."
 }
