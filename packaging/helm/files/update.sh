@@ -35,11 +35,17 @@ is_paused() { grep --quiet --line-regexp 'pause: true' <<<"$previous"; }
 get_postgresql_section() { sed --quiet '/^postgresql:/,/^[a-z]/p' <<<"$1"; }
 has_changed_postgresql() { [[ $(get_postgresql_section "$written") != "$(get_postgresql_section "$previous")" ]]; }
 
-restore_previous() { haagentctl edit-config --replace - --force --quiet --reason Helm <<<"$previous"; }
+# Fails if someone else has changed the configuration. An attempt that has timed out may have taken effect.
+restore_previous() {
+  case $(haagentctl show-config) in
+    "$previous") true ;;
+    "$written") haagentctl edit-config --replace - --force --quiet --reason Helm <<<"$previous" ;;
+    *) false ;;
+  esac
+}
 
 undo_and_fail() {
-  if [[ $written != "$previous" && $(retry haagentctl show-config) == "$written" ]]; then
-    retry restore_previous
+  if [[ $written != "$previous" ]] && retry restore_previous; then
     die "$* The change of dynamicConfig is undone."
   fi
   die "$*"
@@ -153,14 +159,18 @@ replace_stalled_replicas() {
 }
 
 replace_pods() {
-  local outdated pod
+  local outdated leader pod
   while outdated=$(list_outdated) || exit 1; [[ -n $outdated ]]; do
     wait_for 30 repair_and_check || replace_stalled_replicas
     wait_for_members repair_and_check ||
       undo_and_fail 'No Pod is replaced while a member is down. Repair it or delete its Pod, and upgrade again.'
     outdated=$(list_outdated)
     [[ -n $outdated ]] || break
-    pod=$(grep --invert-match --line-regexp --fixed-strings "$(find_leader)" <<<"$outdated" | tail -n 1) || true
+
+    # Without the leader's name, its Pod could be deleted before a switchover.
+    leader=$(find_leader) || leader=
+    [[ -n $leader ]] || continue
+    pod=$(grep --invert-match --line-regexp --fixed-strings "$leader" <<<"$outdated" | tail -n 1) || true
     if [[ -z $pod ]] && ((replicas > 1)); then
       # A replica that has just started needs a moment to become the synchronous standby.
       wait_for 60 haagentctl switchover --force --reason Helm || undo_and_fail 'The leader could not hand over.'
