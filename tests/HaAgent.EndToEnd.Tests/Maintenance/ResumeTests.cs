@@ -31,7 +31,7 @@ public class ResumeTests : DataLossTestBase
         var resume = await ctl.RunAsync(["resume", "--wait"]);
 
         Assert.Equal(1, resume.ExitCode);
-        await WaitForListedProblemAsync(replica, $"refusing to become primary: {primary.Name} may not know");
+        await WaitForListedProblemAsync(replica, $"refusing to become primary: {primary.Name} may not know", ctl);
 
         // A new agent first takes the open connection of the WAL receiver as a sign that the primary runs.
         await replica.KillAgentAsync();

@@ -110,9 +110,10 @@ public abstract class ClusterTestBase : IAsyncLifetime
     /// <summary>
     /// Waits until <c>haagentctl list</c> prints the given problem for a node below the member table.
     /// </summary>
-    protected Task WaitForListedProblemAsync(TestNode node, string problem) =>
+    /// <param name="ctl">The default uses the first node's configuration, and with it that host's Consul agent.</param>
+    protected Task WaitForListedProblemAsync(TestNode node, string problem, CtlProcessRunner? ctl = null) =>
         Eventually.HoldsAsync($"haagentctl list reports for {node.Name}: {problem}", LongTimeout, async () =>
-            (await Cluster.Ctl.RunAsync(["list"]))
+            (await (ctl ?? Cluster.Ctl).RunAsync(["list"]))
                 .EnsureSuccess()
                 .Out.Contains($" {node.Name}: {problem}", StringComparison.Ordinal)
         );
