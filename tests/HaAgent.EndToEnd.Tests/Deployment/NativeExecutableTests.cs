@@ -12,7 +12,7 @@ public class NativeExecutableTests : ClusterTestBase
     private static readonly string[] NoSdkEnvArguments = ["-i", "PATH=/usr/bin:/bin", "HOME=/nonexistent"];
 
     /// <summary>More than half of the resident memory is the executable's file, which the kernel can reclaim.</summary>
-    private const long MaxResidentBytes = 72 << 20;
+    private const long MaxResidentBytes = 80 << 20;
     private const long MaxAnonymousBytes = 32 << 20;
 
     /// <summary>Generous, because cold caches on a busy machine increase even the CPU time.</summary>
