@@ -90,8 +90,14 @@ public class DcsOutageTests : ClusterTestBase
     public async Task DoesNotInterruptWrites_WhenDcsMembersHangOneAtATime()
     {
         // Each hang must be shorter than ttl on Consul. Otherwise the session's timer expires on a hung Consul leader,
-        // and that server destroys the session when it is elected again.
-        var ttl = TestDcs.Selected == TestDcsKind.Consul ? 60 : 20;
+        // and that server destroys the session when it is elected again. ZooKeeper replaces a hung leader only after
+        // syncLimit, which is 10 s.
+        var ttl = TestDcs.Selected switch
+        {
+            TestDcsKind.Consul => 60,
+            TestDcsKind.ZooKeeper => 30,
+            _ => 20,
+        };
         var leader = await StartAsync(new ClusterOptions { DcsMembers = 3, TtlSeconds = ttl });
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
