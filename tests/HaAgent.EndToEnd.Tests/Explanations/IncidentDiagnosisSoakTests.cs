@@ -120,7 +120,7 @@ public class IncidentDiagnosisSoakTests : ClusterTestBase
                     Repair = () => Cluster.Dcs.WriteAsync($"/service/{Cluster.Scope}/failover", "{}"),
                 },
             (leader, _) =>
-                new("the replication role is locked", "doctor", "replication login .* not permitted to log in")
+                new("the replication role is locked", "doctor", "role replicator lacks the attribute LOGIN")
                 {
                     Inject = () => leader.QueryAsync("ALTER ROLE replicator NOLOGIN"),
                     Repair = () => leader.QueryAsync("ALTER ROLE replicator LOGIN"),
