@@ -91,11 +91,11 @@ public class DcsOutageTests : ClusterTestBase
     {
         // Each hang must be shorter than ttl on Consul. Otherwise the session's timer expires on a hung Consul leader,
         // and that server destroys the session when it is elected again. ZooKeeper replaces a hung leader only after
-        // syncLimit, which is 10 s.
+        // syncLimit, which is 10 s, and the previous member's hang may already have cost a renewal.
         var ttl = TestDcs.Selected switch
         {
             TestDcsKind.Consul => 60,
-            TestDcsKind.ZooKeeper => 30,
+            TestDcsKind.ZooKeeper => 45,
             _ => 20,
         };
         var leader = await StartAsync(new ClusterOptions { DcsMembers = 3, TtlSeconds = ttl });
