@@ -35,10 +35,10 @@ is_paused() { grep --quiet --line-regexp 'pause: true' <<<"$previous"; }
 get_postgresql_section() { sed --quiet '/^postgresql:/,/^[a-z]/p' <<<"$1"; }
 has_changed_postgresql() { [[ $(get_postgresql_section "$written") != "$(get_postgresql_section "$previous")" ]]; }
 
-# Fails if someone else has changed the configuration. An attempt that has timed out may have taken effect.
+# Restores the previous configuration. Fails if the current one cannot be read, or if someone else has changed it.
 restore_previous() {
   case $(haagentctl show-config) in
-    "$previous") true ;;
+    "$previous") true ;; # An earlier attempt may have succeeded although it timed out.
     "$written") haagentctl edit-config --replace - --force --quiet --reason Helm <<<"$previous" ;;
     *) false ;;
   esac
@@ -167,7 +167,7 @@ replace_pods() {
     outdated=$(list_outdated)
     [[ -n $outdated ]] || break
 
-    # Without the leader's name, its Pod could be deleted before a switchover.
+    # If the leader is unknown, check the cluster again. Otherwise its Pod could be deleted without a switchover.
     leader=$(find_leader) || leader=
     [[ -n $leader ]] || continue
     pod=$(grep --invert-match --line-regexp --fixed-strings "$leader" <<<"$outdated" | tail -n 1) || true
