@@ -45,10 +45,10 @@ restore_previous() {
 }
 
 undo_and_fail() {
-  if [[ $written != "$previous" ]] && retry restore_previous; then
-    die "$* The change of dynamicConfig is undone."
-  fi
-  die "$*"
+  [[ $written != "$previous" ]] || die "$*"
+  ! retry restore_previous || die "$* The change of dynamicConfig is undone."
+  die "$* The change of dynamicConfig may still be in force, because the configuration has been edited since or" \
+    "could not be restored. Check it with 'haagentctl show-config'."
 }
 
 # A pending Pod is no obstacle, because an autoscaler may be adding a node.
