@@ -206,7 +206,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         services.AddSingleton(_options).AddSingleton(_settings).AddSingleton<ISettingsSource>(_settings);
         services.AddSingleton<TimeProvider>(Clock).AddSingleton(_log).AddSingleton<ILogStatistics>(_log);
         services.AddSingleton(_publishedStatus).AddSingleton(_requestQueue).AddSingleton(_settings.ReloadResults);
-        services.AddSingleton<IDcs>(_dcs).AddSingleton(_guard).AddSingleton(_peers);
+        services.AddSingleton<IDcs>(_dcs).AddSingleton(_guard.Watchdog).AddSingleton(_peers);
         services.AddSingleton(_events).AddSingleton<IRequestJournal>(_events).AddSingleton(_events.Routing);
         services.AddSingleton(_postgres).AddSingleton<IServerProbe>(_postgres).AddSingleton<IServerWal>(_postgres);
         services.AddSingleton<IConfigValidator>(_postgres).AddSingleton<IRepairControl>(_postgres);

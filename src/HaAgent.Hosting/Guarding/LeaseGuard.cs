@@ -16,6 +16,10 @@ namespace HaAgent.Hosting.Guarding;
 /// lease in time. Writes the deadline to the deadline record, a file that both processes share, and reports whether a
 /// guard process is monitoring that record.
 /// </summary>
+/// <remarks>
+/// Use <see cref="ILeaseGuard"/> only on the loop thread. Its members share the buffer of one scanner of processes, and
+/// two simultaneous scans may never end. Other threads find the latest reading in the published status.
+/// </remarks>
 internal sealed class LeaseGuard : ILeaseGuard, IDisposable
 {
     private const int NanosecondsPerTick = 100;

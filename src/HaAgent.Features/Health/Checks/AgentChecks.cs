@@ -16,7 +16,7 @@ internal sealed class AgentChecks(
     TimeProvider clock,
     ServerClient postgres,
     HttpPeerClient peers,
-    LeaseGuard guard
+    Watchdog watchdog
 )
 {
     public NodeCheck[] Create()
@@ -70,7 +70,7 @@ internal sealed class AgentChecks(
     private IEnumerable<Finding> CheckAgent(CheckContext context) =>
         [
             .. HostChecks.CheckApi(context.Options.Rest),
-            .. HostChecks.CheckFencing(context.Options.Local.Root, guard.Latest.IsOff, guard.Watchdog.DeviceError),
+            .. HostChecks.CheckFencing(context.Options.Local.Root, context.Status.Guard.IsOff, watchdog.DeviceError),
             .. HostChecks.CheckRewind(context),
             .. HostChecks.CheckJournal(events.Journal.Fault),
             .. HostChecks.CheckDns(),
