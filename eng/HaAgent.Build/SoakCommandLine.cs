@@ -13,7 +13,7 @@ internal static class SoakCommandLine
     public static Command Create(SuiteVerbs suites, ProgramVerbs programs)
     {
         var soak = CreateVerb("soak", "Run a long measurement on real clusters.");
-        soak.Add(CreateFixedVerb("guard", "Fencing of frozen and killed agents (90 minutes).", SoakSuites.Guard));
+        soak.Add(CreateFixedVerb("guard", "Fencing of frozen and killed agents (70 minutes).", SoakSuites.Guard));
         soak.Add(CreateFixedVerb("incidents", "The messages for twenty incidents. Needs root.", SoakSuites.Incidents));
         soak.Add(
             CreateSeededVerb("faults", "Leader faults with synchronous replication. Needs root.", SoakSuites.Faults)
