@@ -45,6 +45,7 @@ public sealed class InterruptedSetupTests : IAsyncDisposable
                 "test -e /var/lib/postgresql/demo/data/PG_VERSION; test -z \"$(find /etc/haagent/{tls,passwords} -type f)\""
             );
         await clients.AssertNoLossAsync("remove the primary");
+        await WaitForLockToExpireAsync("node2");
 
         var (leader, standby) =
             await _site["node2"].QueryAsync("SELECT pg_is_in_recovery()") == "f"
@@ -58,6 +59,7 @@ public sealed class InterruptedSetupTests : IAsyncDisposable
         await _site.AssertRefusedAsync(leader, $"haagent remove-host {leader}", "--no-strict");
         await _site.RunWithKillsAsync(leader, $"haagent remove-host {leader} --no-strict");
         await clients.AssertNoLossAsync("remove the only voter");
+        await WaitForLockToExpireAsync(standby);
 
         await _site.AssertRefusedAsync(standby, $"haagent remove-host {standby}", "last data member");
         await _site.AssertDryRunAsync(standby, "haagent leave");
@@ -68,6 +70,16 @@ public sealed class InterruptedSetupTests : IAsyncDisposable
         await clients.AssertNoLossAsync("boot the plain server");
         Assert.Equal("0", await _site[standby].QueryAsync("SELECT count(*) FROM pg_replication_slots"));
     }
+
+    /// <summary>
+    /// A host that has left etcd cannot release the lock of its killed command. That lock expires after 30 s.
+    /// </summary>
+    private Task<string> WaitForLockToExpireAsync(string host) =>
+        _site[host]
+            .RunAsync(
+                $"while [[ $(haagent remove-host {host} --dry-run 2>&1) = *'is changing the hosts'* ]]; do sleep 1; done",
+                TimeSpan.FromMinutes(1)
+            );
 
     /// <summary>None of these refusals uses up the token.</summary>
     private async Task AssertRefusesHostAsync(string token)
