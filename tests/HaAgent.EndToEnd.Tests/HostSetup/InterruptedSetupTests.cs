@@ -72,12 +72,14 @@ public sealed class InterruptedSetupTests : IAsyncDisposable
     }
 
     /// <summary>
-    /// A host that has left etcd cannot release the lock of its killed command. That lock expires after 30 s.
+    /// A killed <c>remove-host</c> leaves its lock in etcd. If the host has already been removed from etcd, the
+    /// repeated command does not release that lock, which expires after 30 s.
     /// </summary>
     private Task<string> WaitForLockToExpireAsync(string host) =>
         _site[host]
             .RunAsync(
-                $"while [[ $(haagent remove-host {host} --dry-run 2>&1) = *'is changing the hosts'* ]]; do sleep 1; done",
+                $"while [[ $(haagent remove-host {host} --dry-run 2>&1) = *'is changing the hosts'* ]]; "
+                    + "do sleep 1; done",
                 TimeSpan.FromMinutes(1)
             );
 
